@@ -1,5 +1,6 @@
 """The names with which you write a contract; see docs/guides/contracts.md."""
 
+from nodes.byzantine.pending import Pending
 from nodes.ledger.contracts.contract import Contract, PartyId, call, figure, invariant
 from nodes.ledger.contracts.debts import Debt
 from nodes.ledger.contracts.holds import Blocked, Hold
@@ -13,6 +14,7 @@ __all__ = [
     "Hold",
     "Money",
     "PartyId",
+    "Pending",
     "Table",
     "call",
     "figure",

@@ -126,6 +126,16 @@ class Client:
         return self._log.number - 1
 
     @property
+    def last_number(self) -> int:
+        """The highest request number that this client has used or skipped."""
+        return self._log.number - 1
+
+    def skip_numbers(self, up_to: int) -> None:
+        """Leave the numbers up to ``up_to`` to another signer of the party. They are not logged, so
+        the caller must repeat this after a restart."""
+        self._log.number = max(self._log.number, up_to + 1)
+
+    @property
     def outstanding(self) -> int:
         """The number of submissions that aren't final yet, including queued ones."""
         return len(self._outstanding) + len(self._queued)
@@ -222,8 +232,9 @@ class Client:
 
     def _recover(self, boot: Boot, now_us: int) -> list[Effect]:
         """After a restart, resend all pending requests to every validator."""
-        log = self._log
+        log, skipped = self._log, self.last_number
         log.read(boot.log)
+        self.skip_numbers(skipped)
         self._ticket = log.ticket
         for certified in log.ends:
             self._enter_epoch(certified)

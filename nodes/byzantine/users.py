@@ -5,10 +5,12 @@ interface of attacks. The two are separate so that internal effects and timers d
 API.
 """
 
+from __future__ import annotations
+
 from bisect import insort
 from collections.abc import Callable, Iterable
 from operator import call, itemgetter
-from typing import Any, ClassVar, Final
+from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 import msgspec
 
@@ -22,6 +24,10 @@ from consensus.types import NodeId, View
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import SENDING, Behaviour, receivers
 from nodes.byzantine.sampling import ALWAYS
+
+if TYPE_CHECKING:
+    from nodes.byzantine.pending import Pending
+    from nodes.ledger.execution import Ledger
 
 
 class Attack:
@@ -54,6 +60,31 @@ class Attack:
 
     def on_receive(self, message: Message) -> None:
         """The validator is about to handle ``message``, whose signature is not verified yet."""
+
+    def on_propose(self, pending: list[Pending]) -> Iterable[Pending]:
+        """The validator leads, and would put ``pending`` into a new block. Return or yield the
+        block's transactions instead: any of these, in any order, and your own from ``call``.
+
+        Each has a ``sender``, a ``name`` such as "escrow.fund" or "TRANSFER", and a call's typed
+        ``arguments``. The block is cut off at its size limit. What you leave out is pending again
+        for the next block, until the other validators time out and replace this leader.
+        """
+        return pending
+
+    def call(self, name: str, /, **arguments: object) -> Pending:
+        """A call such as "escrow.fund" for ``on_propose`` to return, with arguments of the types
+        that the contract declares. Its sender is the party that runs this validator."""
+        from nodes.byzantine.pending import own_call
+
+        return own_call(self._behaviour.own_ledger().genesis, self.id, name, arguments)
+
+    def contract(self, name: str) -> Any:
+        """A contract whose tables you can read, as of the last block that this validator has
+        executed. Blocks that are only proposed are not in it yet. Changes are discarded."""
+        from nodes.byzantine.pending import program_of
+
+        ledger = self._behaviour.own_ledger()
+        return program_of(ledger.genesis, name).instance(ledger.reader(self.now_us))
 
     def send(self, to: NodeId, message: Message, *, delay_us: int = 0) -> None:
         """Send a message to one node. A crash or the fault's end loses those that still wait."""
@@ -100,6 +131,11 @@ class Attack:
         return self._behaviour.now_us
 
 
+def arranges_blocks(kind: type[Attack]) -> bool:
+    """Whether an attack has the hook ``on_propose``."""
+    return kind.on_propose is not Attack.on_propose
+
+
 class UsersBehaviour(Behaviour):
     """Carries out a user's ``Attack``. The class attributes are the same for all attacks, so a
     stored run can be described without the user's code."""
@@ -114,6 +150,8 @@ class UsersBehaviour(Behaviour):
         super().__init__(attacker)
         self._guard: Final = guard
         self.now_us = 0
+        self.ledger: Ledger | None = None
+        """The validator's ledger, which ``ArrangingLeader`` supplies at each event."""
         self._contacts: Final[set[NodeId]] = set()
         """The nodes that the validator has written to or heard of, such as clients."""
         self._queue: Final[list[tuple[int, Send]]] = []
@@ -133,6 +171,31 @@ class UsersBehaviour(Behaviour):
         if type(delay_us) is not int or delay_us < 0:
             raise ValueError(f"delay_us must be an integer of at least 0, got {delay_us!r}")
         insort(self._queue, (self.now_us + delay_us, Send(to, message)), key=itemgetter(0))
+
+    def own_ledger(self) -> Ledger:
+        """The ledger that the attack may read."""
+        if self.ledger is None:
+            raise RuntimeError(
+                "call and contract work only in the hooks of an attack with on_propose"
+            )
+        return self.ledger
+
+    def propose(self, pending: list[Pending]) -> list[Pending]:
+        """Ask the attack for the transactions of a block."""
+        from nodes.byzantine.pending import Pending
+
+        def run_hook() -> object:
+            result: object = self._attack.on_propose(pending)
+            # A generator runs only now, and must do so under the guard.
+            return list(result) if isinstance(result, Iterable) else result
+
+        block = self._guard(run_hook)
+        if isinstance(block, list) and all(isinstance(item, Pending) for item in block):
+            return block
+        raise ReturnedValue(
+            f"on_propose of the attack {type(self._attack).__name__} must return or yield the "
+            "block's transactions, each from pending or from self.call(...)"
+        )
 
     def inbound(self, event: Event) -> Iterable[Event]:
         self.now_us = event.now_us

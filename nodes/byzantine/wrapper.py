@@ -107,7 +107,7 @@ class Byzantine:
 
     def _steer(self, now_us: int) -> list[Effect]:
         """Make the node leave for the view that the behaviour wants; return the node's effects."""
-        validator = _honest_node(self.inner)
+        validator = honest_node(self.inner)
         self._learn_from(validator)  # the event may have executed a block
         height, view = validator.turn
         wanted = self.behaviour.wanted_view(height, view)
@@ -177,11 +177,11 @@ class Byzantine:
 
 def is_leading(node: Any) -> bool:
     """Whether a validator is the leader of a view that it has entered."""
-    node = _honest_node(node)
+    node = honest_node(node)
     return getattr(node, "leader", "") == node.id and bool(node.status()[1])
 
 
-def _honest_node(node: Any) -> Any:
+def honest_node(node: Any) -> Any:
     """The honest node inside the wrappers of any other faults."""
     while hasattr(node, "inner"):
         node = node.inner

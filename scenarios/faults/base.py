@@ -199,6 +199,10 @@ class Fault(
         """The duration of each occurrence; None if it lasts to ``until`` or never ends."""
         return self.for_
 
+    def arranges_blocks(self) -> bool:
+        """Whether the fault runs a user's attack with the hook ``on_propose``."""
+        return False
+
     def makes_hostile(self) -> bool:
         """Whether affected nodes count as Byzantine, and so against the fault budget f."""
         return False

@@ -14,6 +14,7 @@ import msgspec
 from consensus.declaration import Declaration
 from consensus.declaring.lookup import is_withheld
 from nodes.byzantine import BEHAVIOURS, Behaviour, behaviour_traits, is_user_attack
+from nodes.byzantine.users import arranges_blocks
 from nodes.ledger.transactions import BODIES
 from scenarios.errors import did_you_mean
 from scenarios.faults.base import NodeFault, Selector, Whole
@@ -155,6 +156,11 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
         if is_user_attack(self.behaviour):
             return not is_withheld(self.behaviour) and find_attack(self.behaviour).STEADY
         return self.traits.STEADY
+
+    def arranges_blocks(self) -> bool:
+        if not is_user_attack(self.behaviour) or is_withheld(self.behaviour):
+            return False
+        return arranges_blocks(find_attack(self.behaviour))
 
     def inability(self) -> str:
         return "silent" if self.traits.MUTES and not self.types else ""

@@ -129,7 +129,8 @@ class Expect(Table, frozen=True, kw_only=True):
     beside: Literal["undisturbed"] | None = None
     """``undisturbed`` runs the scenario a second time, with the same seed and without its faults.
     The summary shows both and lists what the faults changed, and the ``beside_`` figures come from
-    the second run. A limit on a figure that needs that run implies it."""
+    the second run. A limit on a figure that needs that run implies it, and so does an attack
+    with ``on_propose``."""
     receipts: tuple[ExpectReceipts, ...] = ()
     """Expected numbers of receipts, by transaction type and result code."""
     balance: tuple[ExpectBalance, ...] = ()

@@ -47,6 +47,7 @@ from chainsim.trace.records import (
     Arrived,
     Diverged,
     Executed,
+    Inserted,
     Installed,
     NodeChanged,
     Reached,
@@ -144,6 +145,7 @@ class FollowsSpecification(Check):
             Diverged: self._diverged,
             NodeChanged: self._changed,
             Submitted: self._submitted,
+            Inserted: self._submitted,
             Confirmed: self._confirmed,
         }
         for kind, read in readers.items():
@@ -299,7 +301,7 @@ class FollowsSpecification(Check):
     def _is_checked_client(self, node: str) -> bool:
         return node in self.context.clients and not self._rejected
 
-    def _submitted(self, record: Submitted) -> None:
+    def _submitted(self, record: Submitted | Inserted) -> None:
         self._facts.submitted.add(record.digest)
 
     def _confirmed(self, record: Confirmed) -> None:

@@ -11,7 +11,7 @@ from chainsim.checks.base import Text
 from chainsim.checks.context import CheckContext
 from chainsim.checks.results import ENVELOPE_CODES, BlockProperty, Numbers
 from chainsim.checks.safety.profiles import safety_profile_of
-from chainsim.trace.records import Executed, Reached, Record, Submitted
+from chainsim.trace.records import Executed, Inserted, Reached, Record, Submitted
 from consensus.declaring.external import INVALID_DECISION
 from consensus.limits import request_is_bounded
 from consensus.messages import CoSignature, Request
@@ -29,7 +29,7 @@ class Validity(BlockProperty):
     name = "validity"
     phrase = "the ledger carried out a transaction that no user had requested"
     doubts_ownership = True
-    subscribes = (Submitted, Reached)
+    subscribes = (Submitted, Inserted, Reached)
     names = (INVALID_DECISION,)
 
     def __init__(self, context: CheckContext) -> None:
@@ -44,7 +44,7 @@ class Validity(BlockProperty):
         """Whether the protocol, like PBFT, must check co-signatures, sizes and block times."""
 
     def on_record(self, record: Record) -> None:
-        if isinstance(record, Submitted):
+        if isinstance(record, Submitted | Inserted):
             self._submitted.setdefault(record.digest, record.at_us)
         elif isinstance(record, Reached) and record.node in self.context.honest:
             # An external protocol has decided a value that was never submitted (INVALID_DECISION).

@@ -121,7 +121,7 @@ def swapped_by_leader(
     leader, by_index = history.leader_before(proposed_us + 1), dict(enumerate(faults))
     for period in (period for period in history.faults if leader in period.nodes):
         fault = by_index.get(period.index)
-        if isinstance(fault, ByzantineFault) and fault.traits.REORDERS:
+        if isinstance(fault, ByzantineFault) and (fault.traits.REORDERS or fault.arranges_blocks()):
             active = history.at_site(period, leader, hits_both=fault.hits_both_sites)
             if proposed_us in active:
                 return Cause("reordered", leader)

@@ -12,6 +12,7 @@ from msgspec import UNSET
 from chainsim.checks.context import CheckContext
 from chainsim.results.comparison.baseline import Holding, Join
 from chainsim.results.comparison.causes import Causes
+from chainsim.results.comparison.gains import gains
 from chainsim.results.comparison.outcomes import Outcomes
 from chainsim.results.comparison.pairs import Pair
 from chainsim.results.values.changes import (
@@ -21,17 +22,25 @@ from chainsim.results.values.changes import (
     ChangedReceipt,
     Changes,
     Cost,
+    Gain,
     Race,
 )
+from nodes.ledger.outcomes.current_prices import CurrentPrices
 
 
 def compare(
-    undisturbed: Outcomes, disturbed: Outcomes, context: CheckContext, causes: Causes, join: Join
+    undisturbed: Outcomes,
+    disturbed: Outcomes,
+    context: CheckContext,
+    causes: Causes,
+    join: Join,
+    prices: CurrentPrices,
 ) -> Changes:
     """Return the differences between the two runs.
 
     ``context`` describes the disturbed run. ``causes`` has the receipts that differ, each with its
-    cause, and ``join`` matches up the settlements of the two runs.
+    cause, and ``join`` matches up the settlements of the two runs. ``prices`` are those at the
+    end of the disturbed run.
     """
     table, differences = join.table, causes.differences
     # A key is (account, asset, partition), and `moved` is the net change of that balance.
@@ -62,6 +71,7 @@ def compare(
         for winner, loser, cause in causes.races[:MAX_ROWS]
         if table.owner(winner.account) != table.owner(loser.account)
     ]
+    is_arranged = any(fault.arranges_blocks() for fault in context.faults)
     return Changes(
         receipts=tuple(_receipt(pair, cause) for pair, cause in differences[:MAX_ROWS]),
         balances=_largest_rows(balances, lambda row: (abs(row.disturbed - row.undisturbed), 0)),
@@ -72,7 +82,14 @@ def compare(
         units={id_: unit for id_, unit in table.units.items() if id_ in assets},
         decimals=dict(table.decimals),
         races=tuple(races) or UNSET,
+        gains=_extremes(gains(costs, prices)) if is_arranged else UNSET,
     )
+
+
+def _extremes(ranked: Sequence[Gain]) -> tuple[Gain, ...]:
+    """Select up to ``MAX_ROWS`` rows from both ends: the largest gains, and the largest losses."""
+    half = MAX_ROWS // 2
+    return tuple(ranked) if len(ranked) <= MAX_ROWS else (*ranked[:half], *ranked[-half:])
 
 
 def _receipt(pair: Pair, cause: Cause) -> ChangedReceipt:

@@ -198,6 +198,16 @@ class Cost(msgspec.Struct, frozen=True, kw_only=True):
     longest_delay_us: int = 0
 
 
+class Gain(msgspec.Struct, frozen=True):
+    """The value of a party's final holdings, minus that in the run without faults."""
+
+    party: str
+    asset: str
+    """The currency of ``amount``, or a commodity that has no price."""
+    amount: int
+    """In minor units; a loss is negative."""
+
+
 class Race(msgspec.Struct, frozen=True, kw_only=True):
     """Two purchases of which a limit on holders allowed only one, and whose order the faults
     swapped."""
@@ -241,6 +251,12 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
     """The races for headroom that had another winner; set if there are any. Each has ``series``,
     ``winner``, ``loser`` and ``cause``, where two purchases changed places, and in each run
     ``max_abroad`` or ``max_investors`` stopped the second."""
+    gains: tuple[Gain, ...] | msgspec.UnsetType = msgspec.UNSET
+    """Who gained and who lost how much; set if an attack has ``on_propose``. Each row has
+    ``party``, ``asset`` and ``amount``, from the largest gain to the largest loss, which is
+    negative. All holdings count, also reserved ones, at this run's last current prices and without
+    accrued interest. Several currencies are added up in USD, where their rates are known. Open
+    orders and contracts' debts have no value here."""
 
     @property
     def receipt_count(self) -> int:

@@ -16,7 +16,7 @@ from consensus.effects import Claim, Effect
 from consensus.events import Event
 from consensus.messages import CertifiedState, Message, Proposal
 from consensus.replica_state.promises import Promises
-from consensus.types import NodeId, Sequence, View
+from consensus.types import Digest, NodeId, Sequence, View
 from nodes.block import Block
 from nodes.ledger.values.receipts import Posting
 from nodes.touched import Deeds
@@ -114,6 +114,12 @@ class Claimed(Record, frozen=True, tag="claimed"):
     as a vote, that they can't read from its messages."""
 
     claim: Claim
+
+
+class Inserted(Record, frozen=True, tag="inserted"):
+    """A Byzantine leader (``node``) signed a request as its own party, to add it to its block."""
+
+    digest: Digest
 
 
 class InvariantTested(Record, frozen=True, tag="invariant"):

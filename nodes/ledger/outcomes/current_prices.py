@@ -225,16 +225,27 @@ class CurrentPrices:
         """The latest rate of a currency, in units for a US dollar; None if it has had none."""
         return UNIT_E4 if currency == USD else self._rates_e4.get(currency)
 
-    def value_cents(self, id_: str, quantity: int) -> int | None:
-        """Today's value of ``quantity`` minor units of a series, in US cents and without accrued
-        interest. It is None if the price or the exchange rate is unknown."""
+    def value(self, id_: str, quantity: int) -> tuple[str, int] | None:
+        """Today's value of ``quantity`` minor units of a series without accrued interest, as the
+        currency of its price and minor units of that. It is None if the price is unknown."""
         quote = self.quote(id_)
         if quote is None:
             return None
         if quote.usd_price_e4:
-            return quotes.commodity_value(quantity, quote.usd_price_e4, minor_per_unit=100)
+            return USD, quotes.commodity_value(quantity, quote.usd_price_e4, minor_per_unit=100)
         price_e4 = quotes.price_on(self.series[id_], quote, self.today, self.closed)
-        currency, amount = quotes.value_of(self._genesis, self.series[id_], quantity, price_e4)
+        return quotes.value_of(self._genesis, self.series[id_], quantity, price_e4)
+
+    def value_cents(self, id_: str, quantity: int) -> int | None:
+        """Today's value of ``quantity`` minor units of a series, in US cents and without accrued
+        interest. It is None if the price or the exchange rate is unknown."""
+        value = self.value(id_, quantity)
+        return None if value is None else self.in_cents(*value)
+
+    def in_cents(self, currency: str, amount: int) -> int | None:
+        """Convert minor units of a currency to US cents; None if the exchange rate is unknown."""
+        if currency == USD:
+            return amount
         rate_e4 = self.per_usd_e4(currency)
         if rate_e4 is None:
             return None

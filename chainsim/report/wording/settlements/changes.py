@@ -4,9 +4,10 @@
 differ, each with its cause. A ``Cost`` is the effect on one party in one asset.
 """
 
+from collections.abc import Callable
 from typing import Final
 
-from chainsim.results.values.changes import ChangedReceipt, Changes, Cost, Kind
+from chainsim.results.values.changes import ChangedReceipt, Changes, Cost, Gain, Kind
 from chainsim.support.text.amounts import amount
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.scales import spoken
@@ -46,6 +47,27 @@ def changes_headline(changes: Changes) -> str:
     kinds = ", ".join(f"{count:,} from {labels[kind]}" for kind, count in changes.by_cause.items())
     counts = f"{balances} and {plural(receipts, 'receipt')} differ from the run without faults"
     return f"{counts} ({kinds})" if kinds else counts
+
+
+def gains_phrase(changes: Changes, name: Callable[[str], str] = str) -> str:
+    """Names the party that gained most and the one that lost most; empty if there is neither."""
+    gains = changes.gains or ()
+    winners = [gain for gain in gains if gain.amount > 0]
+    losers = [gain for gain in reversed(gains) if gain.amount < 0]
+    named = winners[:1] + losers[:1]
+    if not named:
+        return ""
+    phrase = " and ".join(f"{name(gain.party)} {gained(changes, gain)}" for gain in named)
+    phrase = f"against the run without faults, {phrase}"
+    if others := {gain.party for gain in gains} - {gain.party for gain in named}:
+        phrase += f"; {plural(len(others), 'other holder')} gained or lost too"
+    return phrase
+
+
+def gained(changes: Changes, gain: Gain) -> str:
+    """A gain or a loss, without the party's name: ``lost 5.00 EUR``."""
+    verb = "gained" if gain.amount > 0 else "lost"
+    return f"{verb} {money(changes, abs(gain.amount), gain.asset)}"
 
 
 def results(receipt: ChangedReceipt) -> tuple[str, str]:

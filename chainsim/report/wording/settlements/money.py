@@ -17,7 +17,7 @@ from typing import Final, NamedTuple, get_args
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.report.wording.settlements.changes import difference
+from chainsim.report.wording.settlements.changes import difference, gains_phrase
 from chainsim.report.wording.settlements.extension import describe
 from chainsim.report.wording.settlements.obligations import subject
 from chainsim.results.values.changes import Cause, Changes
@@ -381,6 +381,8 @@ def changed(changes: Changes, *, with_party: bool = True) -> str:
     party that lost the most cash, preferring one that got nothing in return."""
     if not changes.balance_count:
         return ""
+    if gains := gains_phrase(changes):
+        return gains
     count = f"the faults changed {plural(changes.balance_count, 'balance')}"
     costs = [cost for cost in changes.costs if cost.difference]
     if not costs or not with_party:

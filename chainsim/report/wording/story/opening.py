@@ -34,6 +34,7 @@ from chainsim.report.wording.outcome.recovery import Recovery, interruptions
 from chainsim.report.wording.outcome.steps import step_clauses
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
+from chainsim.report.wording.settlements.changes import gains_phrase
 from chainsim.report.wording.story import cost
 from chainsim.report.wording.story.facts import Story
 from chainsim.results.judging.outcome import outcome_of, time_lost_alone_us, untested_faults
@@ -66,6 +67,10 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
         phrases.insert(0 if is_outage_first else len(phrases), _outage_phrase(summary, story))
     if summary.changes and (races := summary.changes.races):
         phrases = _with_race(phrases, _race_phrase(summary, races, names), len(races), story)
+    if summary.changes and (gains := gains_phrase(summary.changes, names.party)):
+        # What a leader took is the result of such a run, so no other loss may crowd it out.
+        others = [phrase for phrase in phrases if phrase.topic != "changed"]
+        phrases = [Phrase("changed", with_branch_prefix(summary, gains)), *others]
     is_calm = not (required or story.outcome.concerns)
     if delays := _delay_clause(summary):
         phrases = _with_delays(phrases, _with_absence(summary, names, delays), story)

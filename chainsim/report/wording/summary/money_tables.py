@@ -165,11 +165,20 @@ def credit_table(summary: RunSummary, names: Names, limit: int) -> Table:
 
 def change_tables(summary: RunSummary, names: Names, limit: int) -> Iterator[Table]:
     """Yields the tables that compare the run with the same scenario without faults: a headline, the
-    effects on parties, and the balances and receipts that differ."""
+    gains and other effects on parties, and the balances and receipts that differ."""
     if not (changes := summary.changes):
         return
     headline = [[changes_wording.changes_headline(changes)]]
     yield Table(title_with_branch("What the faults changed", summary), [""], headline)
+
+    # The largest sums are kept, so that many small gains can't crowd out a large loss.
+    gains = sorted(changes.gains or (), key=lambda gain: -abs(gain.amount))
+    values = [
+        (names.party(gain.party), changes_wording.gained(changes, gain)) for gain in gains[:limit]
+    ]
+    yield Table(
+        "Gains and losses at current prices", ("", ""), values, left_out(len(gains) - len(values))
+    )
 
     costs = changes.costs[:limit]
     effects = [(names.party(cost.party), changes_wording.cost(changes, cost)) for cost in costs]

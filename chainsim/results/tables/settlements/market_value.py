@@ -216,6 +216,11 @@ class ValueMeter:
             self._values.apply(self._block)
             self._block = None
 
+    def current_prices(self) -> CurrentPrices:
+        """The prices and exchange rates after the latest block."""
+        self._apply_block()
+        return self._values.prices
+
     def peak(self, blocks: int) -> PeakValue | None:
         """The peak in a chain of so many ``blocks``. Returns None if there is no token, if none of
         those outstanding could be valued, or if the checks have not seen all blocks."""
