@@ -18,6 +18,7 @@ from chainsim.chain.origin import read_origin
 from chainsim.chain.queries import decoded_body
 from chainsim.support.text.transactions import stored_transaction
 from nodes.ledger.outcomes.custody import is_move
+from nodes.ledger.outcomes.settled_deals import SettledKind, contract_deals
 from scenarios.syntax.party_names import obscured_names
 
 
@@ -39,6 +40,8 @@ class ChainEntry(msgspec.Struct, frozen=True):
     """(account, asset, partition, change)"""
     is_move: bool = False
     """Whether the transaction transfers an investor's holding to that investor's new custodian."""
+    deals: tuple[SettledKind, ...] = ()
+    """For a contract's call: the kind of each deal that it made."""
 
 
 class Taxed(NamedTuple):
@@ -117,11 +120,11 @@ def _read_entries(database: Database) -> Iterator[ChainEntry]:
     # The ledger expires trades (DVP_EXPIRE) before it executes a block's transactions, but stores
     # those receipts after them. The sort restores the order of execution.
     rows = database.select(
-        "SELECT r.height, r.position, r.sender, r.number, r.type, r.code, r.minted, t.body "
+        "SELECT r.height, r.position, r.sender, r.number, r.type, r.code, r.minted, r.data, t.body "
         "FROM receipts r LEFT JOIN transactions t USING (height, position) "
         "ORDER BY r.height, r.type != 'DVP_EXPIRE', r.position"
     )
-    for height, position, sender, number, type_name, code, minted, content in rows:
+    for height, position, sender, number, type_name, code, minted, data, content in rows:
         body = decoded_body(content)
         if (type_name, code) == ("DAY_OPEN", "OK"):
             day = body["date"]
@@ -129,6 +132,7 @@ def _read_entries(database: Database) -> Iterator[ChainEntry]:
             owners[body["id"]] = body["owner"]
         # Only a transfer, which has a target, can be a move to another custodian.
         transaction = stored_transaction(content, type_name) if "target" in body else None
+        deals = contract_deals(msgspec.json.decode(data)) if "contract" in body else ()
         yield ChainEntry(
             height=height,
             position=position,
@@ -141,4 +145,5 @@ def _read_entries(database: Database) -> Iterator[ChainEntry]:
             minted=tuple((asset, amount) for asset, amount in msgspec.json.decode(minted)),
             postings=tuple(postings.get((height, position), ())),
             is_move=transaction is not None and is_move(transaction.body, owners.get),
+            deals=tuple(deal.kind for deal in deals),
         )

@@ -59,7 +59,7 @@ class ReceiptRow(msgspec.Struct, frozen=True, dict=True):
 
     @cached_property
     def data(self) -> dict[str, str]:
-        """The receipt's further results. Of several with one name, only the last is stored."""
+        """The receipt's further results, as ``data_by_name`` has stored them."""
         return _DATA.decode(self.data_json)
 
     @cached_property

@@ -14,6 +14,7 @@ from consensus.messages import Request
 from nodes.block import Block
 from nodes.ledger.request_checks.references import shown_code
 from nodes.ledger.transactions import decode
+from nodes.ledger.values.contract_records import data_by_name
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import BalanceKey
 
@@ -116,7 +117,7 @@ def _receipt_rows(block: Block) -> list[Row]:
             shown_code(receipt.code, receipt.detail),
             receipt.detail,
             _json(receipt.minted),
-            _json(dict(receipt.data)),
+            _json(data_by_name(receipt.data)),
         )
         for position, receipt in enumerate(all_receipts(block))
     ]

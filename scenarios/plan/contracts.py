@@ -116,7 +116,10 @@ class CallReader:
             raise VerbError("call", f"there is no contract {quoted(id_)}{hint}")
         if kind := self._class(id_):
             typed = _typed_arguments(kind, id_, method, typed, names)
-        arguments = msgspec.json.encode(typed, order="deterministic", enc_hook=str).decode()
+        # The arguments keep their order, so that outputs can show the call as it was written.
+        encode = msgspec.json.Encoder(order="deterministic", enc_hook=str).encode
+        encoded = {name: msgspec.Raw(encode(value)) for name, value in typed.items()}
+        arguments = msgspec.json.encode(encoded).decode()
         if len(arguments) > MAX_ARGUMENTS_LENGTH:
             problem = f"the arguments may have at most {MAX_ARGUMENTS_LENGTH:,} characters"
             raise VerbError("call", problem)

@@ -21,7 +21,9 @@ from chainsim.support.text.transactions import refusal_line, system_line, transa
 from nodes.ledger import transactions as tx
 from nodes.ledger.outcomes.custody import is_move
 from nodes.ledger.outcomes.deals import step_of, types_of
+from nodes.ledger.outcomes.settled_deals import contract_deals
 from nodes.ledger.values.codes import ENVELOPE, OK
+from nodes.ledger.values.contract_records import RESULT
 
 FAILED: Final = ("refused", "expired", "cancelled", "lapsed")
 UNSETTLED: Final = (*FAILED, "waiting", "unfilled", "unordered", "unknown")
@@ -36,6 +38,8 @@ TYPE_LISTS: Final[dict[str, tuple[str, ...]]] = {
     "bids": types_of("bid", effect="opens"),
 }
 """The types of transaction in each list that has a name."""
+_DEALS_OF_CALLS: Final = {"payments": "transfer", "transfers": "transfer", "trades": "trade"}
+"""The lists that also have a contract's call, if it made a deal of this kind."""
 _NUMBERED_ROW: Final = "log+"
 """The workload ``log`` replays a user's file of payments. If a row's reference is no valid id, the
 row gets a number with this prefix instead."""
@@ -89,7 +93,10 @@ class Entries:
         subjects, is_accepted = self.source.subjects, receipt.code == OK
         if receipt.digest is None:
             return system_line(receipt.type, receipt.data, subjects)
-        return transaction_line(receipt.sender, receipt.body, subjects, is_accepted=is_accepted)
+        result = receipt.data.get(RESULT, "") if isinstance(receipt.body, tx.ContractCall) else ""
+        return transaction_line(
+            receipt.sender, receipt.body, subjects, is_accepted=is_accepted, result=result
+        )
 
     def of(self, receipt: ReceiptRow, *, has_line: bool = True) -> ShownEntry:
         """The entry of a receipt, with the outcome that it had by the last block."""
@@ -210,6 +217,9 @@ class Entries:
 
     def is_listed(self, entry: ShownEntry, name: str) -> bool:
         """Whether an entry belongs to the list ``name`` of ``TYPE_LISTS``."""
+        if name in _DEALS_OF_CALLS and step_of(entry.type).kind == "call" and entry.height:
+            deals = contract_deals(self._ordered[entry.height, entry.position].data)
+            return any(deal.kind == _DEALS_OF_CALLS[name] for deal in deals)
         if entry.type not in TYPE_LISTS[name]:
             return False
         if name != "payments" or entry.height is None:

@@ -7,12 +7,14 @@ stored chain.
 """
 
 from collections import Counter, defaultdict
+from collections.abc import Iterable, Sequence
 from decimal import Decimal
 from functools import partial
 
 import msgspec
 from msgspec.structs import replace
 
+from chainsim.chain import lookup
 from chainsim.chain.browse.holder_limits import holder_limits_in, stored_history
 from chainsim.chain.browse.programme_history import (
     CapPeak,
@@ -37,8 +39,10 @@ from chainsim.support.text.amounts import unit_of
 from nodes.ledger.conventions.currencies import USD, decimal_places_of
 from nodes.ledger.limit_use import History, HolderLimit
 from nodes.ledger.outcomes.custody import Custody, custody_by_firm
+from nodes.ledger.outcomes.deals import types_of
 from nodes.ledger.store import kinds
-from nodes.ledger.values.market_records import Instruction
+from nodes.ledger.values.contract_records import MovedLeg, Movement, trades_in
+from nodes.ledger.values.market_records import Lot
 from nodes.ledger.values.records import UNKNOWN_COUNTRY, Series, Supply
 
 
@@ -66,7 +70,7 @@ class Token(msgspec.Struct, frozen=True, kw_only=True):
     unknown_country: Amount
     """The amount whose owners have no country. It doesn't count as held abroad."""
     trades: int
-    """The number of settled secondary trades, in which the issuer is neither seller nor buyer."""
+    """The number of settled secondary trades: those between two parties other than the issuer."""
     turnover: tuple[Amount, ...]
     """The cash paid in its settled ``trades``, in each currency."""
     limits: tuple[HolderLimit[Amount], ...] = ()
@@ -156,11 +160,12 @@ def programme_of(
     history: History | None = None,
     statements: LastStatements | None = None,
     by_day: ProgrammeHistory | None = None,
+    fills: Iterable[Movement] = (),
 ) -> Programme:
     """Scans all balances, parties and trades. The ``history`` explains any exceeded limits, and the
     vaults' ``statements`` show the attestations that the ledger refused. ``by_day`` gives the
-    prices and the peaks."""
-    sums, stated = _sums_by_series(state), statements or {}
+    prices and the peaks. ``fills`` are the trades of contracts, which only receipts record."""
+    sums, stated = _sums_by_series(state, fills), statements or {}
     cap = used = unused = None
     if (cap_cents := state.genesis.policies.programme_cap_cents) is not None:
         counted = state.get(*kinds.PROGRAMME)
@@ -201,7 +206,14 @@ def stored_programme(
 ) -> Programme:
     """The programme of a stored chain whose last block left this ``state``."""
     history = partial(stored_history, database)
-    return programme_of(state, notes, history, stored_statements(database), by_day)
+    calls = lookup.accepted(database, types_of("call")) if state.genesis.contracts else ()
+    fills = (
+        fill
+        for call in calls
+        if call.height <= state.height
+        for fill in trades_in(call.data.items())
+    )
+    return programme_of(state, notes, history, stored_statements(database), by_day, fills)
 
 
 def custody_in(state: LedgerState) -> tuple[Custody[Amount], ...]:
@@ -213,7 +225,7 @@ def custody_in(state: LedgerState) -> tuple[Custody[Amount], ...]:
     return custody_by_firm(parties, accounts, balances, partial(_amount, state))
 
 
-def _sums_by_series(state: LedgerState) -> dict[str, _Sums]:
+def _sums_by_series(state: LedgerState, fills: Iterable[Movement]) -> dict[str, _Sums]:
     by_series = {series.id: _Sums() for series in state.entries(kinds.SERIES).values()}
     accounts, parties = state.entries(kinds.ACCOUNT), state.entries(kinds.PARTY)
     for (_, account, asset), balance in state.entries(kinds.BALANCE).items():
@@ -222,26 +234,30 @@ def _sums_by_series(state: LedgerState) -> dict[str, _Sums]:
             sums.owners.add(owner.id)
             sums.by_country[owner.country] += balance.total
             sums.cap_cents += balance.locked_cents
-    # DVP stands for delivery versus payment: a trade.
-    for trade in state.entries(kinds.DVP).values():
-        if trade.status == "SETTLED" and _is_secondary(state, trade):
-            sums = by_series[trade.series]
+    # DVP stands for delivery versus payment: a trade. If its series was repaid first, it delivered
+    # only the proceeds.
+    trades: list[Sequence[Lot | MovedLeg]] = [
+        (trade.delivery, trade.payment)
+        for trade in state.entries(kinds.DVP).values()
+        if trade.status == "SETTLED" and not trade.redeemed
+    ]
+    for delivery, payment in (*trades, *(fill.legs for fill in fills)):
+        if _is_secondary(state, delivery):
+            sums = by_series[delivery.asset]
             sums.trades += 1
-            sums.paid[trade.payment.asset] += trade.payment.amount
+            sums.paid[payment.asset] += payment.amount
     return by_series
 
 
-def _is_secondary(state: LedgerState, trade: Instruction) -> bool:
-    """Whether a trade is of a series, and not a sale or a purchase by the series' issuer."""
-    if trade.redeemed:  # The series was repaid first, so the trade delivered only its proceeds.
-        return False
-    series = state.get(kinds.SERIES, trade.series)
+def _is_secondary(state: LedgerState, delivery: Lot | MovedLeg) -> bool:
+    """Whether a trade delivers a series between two parties, neither of which is its issuer."""
+    series = state.get(kinds.SERIES, delivery.asset)
     if series is None:  # The trade exchanges two currencies.
         return False
     accounts = state.entries(kinds.ACCOUNT)
-    sides = trade.delivery.source, trade.delivery.target
+    owners = {accounts[kinds.ACCOUNT, id_].owner for id_ in (delivery.source, delivery.target)}
     issuer = state.get(kinds.ACCOUNT, series.issuer_account)
-    return not issuer or all(accounts[kinds.ACCOUNT, id_].owner != issuer.owner for id_ in sides)
+    return len(owners) == 2 and not (issuer and issuer.owner in owners)
 
 
 def _token(

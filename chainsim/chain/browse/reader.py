@@ -26,7 +26,14 @@ from chainsim.chain.browse.search import Found, NotFound, Search
 from chainsim.chain.browse.source import Source
 from chainsim.support.text.hints import GivesHints
 
-_OF_ANY_BLOCK: Final = (values.Account, values.Asset, Programme, values.Balances, values.Matches)
+_OF_ANY_BLOCK: Final = (
+    values.Account,
+    values.Asset,
+    values.Contract,
+    Programme,
+    values.Balances,
+    values.Matches,
+)
 """The values that follow from the blocks and the state. The others also draw on the trace, the
 summary or the requests that are in no block, which describe the whole run."""
 
@@ -75,6 +82,10 @@ class Chain(GivesHints):
         """The terms, the supply and the holders of a currency or a series."""
         return self._printable(self._one(asset, "asset", values.Asset))
 
+    def contract(self, name: str) -> values.Contract:
+        """The tables, holds and debts of one of your contracts. It runs none of its code."""
+        return self._printable(self._one(name, "contract", values.Contract))
+
     def programme(self) -> Programme:
         """The cap's use, each token's value, holders and turnover, licences and custody."""
         source = self._source
@@ -101,6 +112,7 @@ class Chain(GivesHints):
           and a firm's custody.
         - An asset's id, name or ISIN: its terms in force, its rules and limits for holders, its
           supply, price and holders.
+        - A contract's name: its tables, holds and debts.
         - ``programme``: the cap, all tokens with their market values, the licences and custody.
         - ``transactions``, ``payments``, ``trades``, ``bids``, a type, an outcome or an error code:
           these transactions. ``unsettled`` has those that are not settled, accepted or repeated.

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from decimal import Decimal
 from typing import Any
 
+from chainsim.chain import lookup
 from chainsim.chain.browse import values
 from chainsim.chain.browse.blocks import BlockReader
 from chainsim.chain.browse.entries import Entries
@@ -44,8 +45,10 @@ from chainsim.chain.browse.wording import (
     when,
 )
 from chainsim.support.text.accounts import account_label
+from chainsim.support.text.deals import deal_line
 from chainsim.support.text.quantities import plural, seconds
 from nodes.ledger.conventions.currencies import OUNCES, commodity_unit
+from nodes.ledger.outcomes.settled_deals import contract_deals
 from nodes.ledger.store import kinds
 from nodes.ledger.values.codes import OK
 
@@ -70,6 +73,10 @@ def screen_of(
             screen = _asset_screen(value, source, limit)
         case values.Balances():
             screen = _balances_screen(value, source, limit)
+        case values.Contract():
+            from chainsim.chain.browse.contracts import contract_screen
+
+            screen = contract_screen(value, source, limit)
         case Programme():
             screen = programme_screen(value, limit)
         case _:
@@ -135,9 +142,21 @@ def _transaction_screen(value: values.Transaction, source: Source, limit: int | 
         asset = Link(unit(source, change.asset), f"asset {change.asset}")
         rows.append((account, posting.partition, f"{change.major:+,f}", asset))
     postings = Section("Postings", rows, ("account", "part", ">change", "asset"), omitted)
-    return Screen(
-        f"{value.id}: {value.line}", [facts(header), postings, _life(value, source, limit)]
-    )
+    sections = [facts(header), _deals_of_call(value, source, limit), postings]
+    return Screen(f"{value.id}: {value.line}", [*sections, _life(value, source, limit)])
+
+
+def _deals_of_call(value: values.Transaction, source: Source, limit: int | None) -> Section:
+    """The transfers and trades that a contract made. Other transactions' lines tell their deals."""
+    lines = []
+    if source.genesis.contracts and value.postings:
+        [receipt] = lookup.receipts(source.database, height=value.height, position=value.position)
+        lines = [
+            (deal_line(deal, value.sender, source.subjects),)
+            for deal in contract_deals(receipt.data)
+        ]
+    shown, omitted = cut(lines, limit)
+    return Section("Deals", shown, (), omitted)
 
 
 def _account_link(account: str, source: Source) -> Link:

@@ -3,7 +3,7 @@ list.
 
 Case doesn't matter. A name may have several meanings: the first is opened, and the caller is told
 the others. A first or last word such as ``block``, ``tx``, ``reference``, ``hash``, ``account``,
-``party``, ``asset`` or ``list`` chooses one meaning.
+``party``, ``asset``, ``contract`` or ``list`` chooses one meaning.
 
 A *reference* is a text that a sender attached to its transaction. Senders choose references, and
 the names of accounts and assets that they create after the genesis. So those meanings rank last:
@@ -16,6 +16,7 @@ doesn't apply.
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from difflib import get_close_matches
+from functools import cached_property
 from typing import Final, get_args
 
 from msgspec.structs import replace
@@ -41,6 +42,7 @@ from chainsim.support.output_files import to_valid_unicode
 from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.quantities import plural
 from nodes.ledger.values import codes
+from nodes.ledger.values.contract_records import DeployedContract
 from scenarios.errors import MAX_LISTED, is_mistyped, lines_by_group
 from scenarios.support.short_lists import capped
 
@@ -52,6 +54,7 @@ _KINDS: Final = {
     **dict.fromkeys(("party", "validator"), "party"),
     **dict.fromkeys(("asset", "holders", "series", "bond", "bill", "currency"), "asset"),
     **dict.fromkeys(("list", "transactions", "payments", "trades", "bids"), "list"),
+    "contract": "contract",
     "hash": "hash",
 }
 """Maps each word that a user may put before or after a name to the kind of thing it selects."""
@@ -104,6 +107,10 @@ class Search:
         self._blocks: Final = blocks
         self._holdings: Final = Holdings(entries)
 
+    @cached_property
+    def _contracts(self) -> dict[str, DeployedContract]:
+        return {deployed.id: deployed for deployed in self._source.genesis.contracts or ()}
+
     def find(self, name: str, kind: str = "") -> tuple[Found, list[str]]:
         """The item that a name means, and a name for each other meaning. Raises ``NotFound``
         with the nearest names."""
@@ -155,6 +162,7 @@ class Search:
             "account": (self._find_account,),
             "party": (self._find_party, self._find_account, self._find_validator_party),
             "asset": (self._find_asset,),
+            "contract": (self._find_contract,),
             "list": (self._find_list, self._find_account),
             "hash": (self._find_by_hash,),
             "": (self._find_validator_party,),
@@ -172,6 +180,7 @@ class Search:
             "asset": {*genesis.currencies, *(series.id for series in genesis.series)},
         }
         finders = {"height": self._height, "account": self._find_account, "asset": self._find_asset}
+        finders |= {"contract": self._find_contract}
         finders |= {"tx": self._by_number, "block": self._block_word, "list": self._find_list}
         finders |= {"reference": self._reference, "hash": self._find_by_hash}
         meanings: dict[str, Found] = {}
@@ -242,6 +251,13 @@ class Search:
                 aliases[id_] = [series.name, series.isin, series.metal, kind, f"{kind}s"]
         ids = _named(name, aliases)
         return self._holdings.asset(ids[0]) if len(ids) == 1 else self._asset_matches(name, ids)
+
+    def _find_contract(self, name: str) -> Found | None:
+        if not (ids := _named(name, dict.fromkeys(self._contracts, ()))):
+            return None
+        from chainsim.chain.browse.contracts import read_contract
+
+        return read_contract(self._contracts[ids[0]], self._source)
 
     def _asset_matches(self, name: str, ids: Iterable[str]) -> Matches | None:
         source, ids = self._source, list(ids)
@@ -367,7 +383,7 @@ class Search:
             )
         ids = [*source.parties]
         if not mark:
-            ids += [*source.assets, *source.subjects.owners]
+            ids += [*source.assets, *source.subjects.owners, *self._contracts]
         if name.upper().startswith("E_"):
             ids += _CODES
         # Map each full name and id, in lower case, to the id that should be suggested.
@@ -385,6 +401,8 @@ class Search:
             "Parties": capped(dict.fromkeys(source.parties), MAX_LISTED),
             "Assets": capped(dict.fromkeys(source.assets), MAX_LISTED),
         }
+        if self._contracts:
+            groups["Contracts"] = capped(self._contracts, MAX_LISTED)
         return f"{hint}{'. '.join(lines_by_group(groups))}."
 
 

@@ -1,8 +1,8 @@
 """Lays out account statements as tables, for the terminal, notebooks and the report.
 
 A statement is the history of one asset in one account. Its table has a row for each deal that
-changed the balance. A second table lists the amounts that unsettled trades and orders reserve. A
-column whose name begins with ">" is right-aligned.
+changed the balance. A second table lists the amounts that trades, orders and contracts reserve.
+A column whose name begins with ">" is right-aligned.
 """
 
 import json
@@ -34,8 +34,9 @@ def _reservations(statement: Statement, source: Source, limit: int | None) -> Se
     shown, omitted = cut(statement.reservations or (), limit)
     rows = []
     for reservation in shown:
-        counterparty = party(source, reservation.counterparty)
-        purpose = f"{reservation.kind} {reservation.reference} with {counterparty}"
+        purpose = f"{reservation.kind} {reservation.reference}"
+        if reservation.kind != "contract":
+            purpose += f" with {party(source, reservation.counterparty)}"
         rows.append((money(source, reservation.amount), purpose))
     return Section(f"Reserved in {statement.account}", rows, (">amount", "for"), omitted)
 

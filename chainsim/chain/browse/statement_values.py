@@ -82,9 +82,9 @@ class DealLine(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Reservation(msgspec.Struct, frozen=True):
-    """An amount that an unsettled trade, or an order in an offer, has reserved."""
+    """An amount that an unsettled trade, an order in an offer, or a contract has reserved."""
 
-    kind: Literal["trade", "offer"]
+    kind: Literal["trade", "offer", "contract"]
     reference: str
     counterparty: str | None
     amount: Amount
@@ -108,6 +108,6 @@ class Statement(msgspec.Struct, frozen=True):
     deals: tuple[DealLine, ...] = ()
     """A line for each deal that changed the balance."""
     reservations: tuple[Reservation, ...] | None = None
-    """The amounts that unsettled trades and orders have reserved."""
+    """The amounts that unsettled trades, orders and contracts have reserved."""
     custodian: str | None = None
     """The firm that keeps the account. It and ``reservations`` need the ledger's state."""

@@ -72,6 +72,12 @@ class Statements:
             issuer = owners.get(series.issuer_account) if series else None
             amount = source.amount(order.reserved, order.asset)
             reserved[account, order.asset].append(Reservation("offer", id_, issuer, amount))
+        held = Counter[tuple[str, str, str]]()
+        for (_, account, asset, _), hold in state.entries(kinds.HOLD).items():
+            held[account, asset, hold.contract] += hold.amount
+        for (account, asset, contract), minor in sorted(held.items()):
+            amount = source.amount(minor, asset)
+            reserved[account, asset].append(Reservation("contract", contract, None, amount))
         return reserved
 
     def of(

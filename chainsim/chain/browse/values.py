@@ -23,6 +23,7 @@ from chainsim.results.values.reserves import Backing
 from chainsim.support.text.hints import HasNoTruthValue
 from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.outcomes.custody import Custody
+from nodes.ledger.values.row_keys import RowKey
 
 ROWS: Final = 20
 """The number of rows to which a screen cuts a long list."""
@@ -330,6 +331,49 @@ class Asset(Shown, frozen=True, kw_only=True):
     """The date of the price at which ``uncovered`` is valued."""
     value: TokenValue | None = None
     """A series' price, its yield and the market value of its ``supply``."""
+
+
+class ContractRow(msgspec.Struct, frozen=True):
+    """A row of a contract's table. Its ``value`` is as JSON has it, so a decimal is a string."""
+
+    key: RowKey
+    value: Any
+
+
+class ContractHold(msgspec.Struct, frozen=True):
+    """What is left of an amount that a contract has reserved in its owner's account."""
+
+    number: int
+    account: str
+    amount: Amount
+
+
+class ContractDebt(msgspec.Struct, frozen=True, kw_only=True):
+    """What one party still owes another, by a block time or by the end of a business day."""
+
+    number: int
+    debtor: str
+    creditor: str
+    amount: Amount
+    due_us: int | None
+    due_date: datetime.date | None
+
+
+class Contract(Shown, frozen=True, kw_only=True):
+    """A user's contract after the last block. Its last three fields need the ledger's state."""
+
+    id: str
+    """Its name in the scenario."""
+    code: str
+    """Its class, as ``module:Class``."""
+    settings: dict[str, Any]
+    """The settings that the scenario states."""
+    tables: dict[str, list[ContractRow]] | None
+    """The rows of each table that has any, in the order of their keys."""
+    holds: tuple[ContractHold, ...] | None
+    """The amounts that it has reserved."""
+    debts: tuple[ContractDebt, ...] | None
+    """Its open debts."""
 
 
 class Balances(Shown, frozen=True, kw_only=True):

@@ -11,11 +11,13 @@ pledged part. Each taxed coupon or redemption gets a ``custom`` entry, with ``ou
 
 import datetime
 import re
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from decimal import Decimal
 
 from chainsim.chain.entries import ChainEntry, ReceiptChain, Taxed
 from chainsim.support.text.foreign import sanitise_text
+from chainsim.support.text.quantities import plural
 from scenarios.values.money import NO_DECIMALS, Decimals, decimal_places_of
 
 ISSUED = "Equity:Issued"
@@ -73,7 +75,10 @@ def journal(
 def _transaction_lines(entry: ChainEntry, day: str, names: _Names) -> Iterator[str]:
     who = entry.sender or "the ledger"
     what = "move to another custodian" if entry.is_move else entry.type
-    yield f'{day} * "{_escape_string(who)}" "{what}"'
+    if "contract" in entry.body:
+        deals = (plural(count, kind) for kind, count in Counter(entry.deals).items())
+        what = ", ".join((f"call of {entry.body['contract']}.{entry.body['method']}", *deals))
+    yield f'{day} * "{_escape_string(who)}" "{_escape_string(what)}"'
     yield f"  height: {entry.height}"
     yield f"  position: {entry.position}"
     for account, asset, partition, delta in entry.postings:

@@ -21,6 +21,8 @@ from msgspec.structs import asdict, replace
 from chainsim.chain.proofs.file import VERSION, Claim
 from chainsim.chain.proofs.names import ACCOUNT_FIELDS, FREE_FIELDS, is_id, named, text_fields
 from chainsim.support.text.amounts import Units, unit_of
+from chainsim.support.text.calls import arguments_text
+from chainsim.support.text.deals import deal_line
 from chainsim.support.text.refusals import refusal
 from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import (
@@ -33,9 +35,11 @@ from consensus.messages import Request
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.outcomes import deals
+from nodes.ledger.outcomes.settled_deals import contract_deals
 from nodes.ledger.request_checks.references import shown_code
 from nodes.ledger.store import kinds
 from nodes.ledger.values.codes import E_CHAIN, E_SIG, OK
+from nodes.ledger.values.contract_records import RESULT, data_by_name
 from nodes.ledger.values.market_records import BidEntry, Instruction, Payment
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import NO_BALANCE, PARTITIONS, Supply
@@ -118,6 +122,8 @@ class ProvenTransaction(msgspec.Struct, frozen=True, kw_only=True):
     """``reason`` without the ledger's detail, which may repeat the sender's words."""
     free_text: dict[str, str]
     """The sender's free texts, which the ledger did not check, by field."""
+    deals: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """Set if the transaction is a call in which a contract paid or traded: a line on each deal."""
 
 
 class Fact(msgspec.Struct, frozen=True):
@@ -331,6 +337,10 @@ def _proven_transaction(
     free_text = dict(text_fields({field: getattr(body, field, "") for field in FREE_FIELDS}))
     bare = replace(body, **dict.fromkeys(free_text, "")) if body else None
     proven_line = _proven_line(main, bare, subjects)
+    if "arguments" in free_text:
+        free_text["arguments"] = arguments_text(free_text["arguments"], subjects.units)
+    data = data_by_name(receipt.data)
+    deal_lines = tuple(deal_line(each, receipt.client, subjects) for each in contract_deals(data))
     if sent and sent.reference:
         free_text["reference"] = sent.reference
     code = shown_code(receipt.code, receipt.detail)
@@ -340,7 +350,7 @@ def _proven_transaction(
         height=receipt.height,
         type=receipt.type,
         asset=subjects.asset_of(body),
-        line=_receipt_line(main, body, subjects),
+        line=_receipt_line(main, body, subjects, data.get(RESULT, "")),
         code=receipt.code,
         reason=refusal_line(receipt.code, receipt.detail, body, subjects),
         changes=tuple(AccountAmount(*holding, delta) for holding, delta in moved.items() if delta),
@@ -349,14 +359,19 @@ def _proven_transaction(
         proven_line=proven_line,
         proven_reason="" if code == OK else refusal(code, ""),
         free_text=free_text,
+        deals=deal_lines or msgspec.UNSET,
     )
 
 
-def _receipt_line(main: Executed, body: tx.Body | None, subjects: Subjects) -> str:
+def _receipt_line(
+    main: Executed, body: tx.Body | None, subjects: Subjects, result: str = ""
+) -> str:
     receipt = main.receipt
     if main.request is None:
         return system_line(receipt.type, dict(receipt.data), subjects)
-    return transaction_line(receipt.client, body, subjects, is_accepted=receipt.code == OK)
+    return transaction_line(
+        receipt.client, body, subjects, is_accepted=receipt.code == OK, result=result
+    )
 
 
 def _proven_line(main: Executed, body: tx.Body | None, subjects: _ProvenSubjects) -> str | None:

@@ -15,7 +15,7 @@ from msgspec.structs import asdict
 from consensus.settings import Settings
 from nodes.ledger import transactions as tx
 
-FREE_FIELDS: Final = ("order", "name")
+FREE_FIELDS: Final = ("order", "name", "arguments")
 """The fields of a transaction in which the ledger accepts any text."""
 ACCOUNT_FIELDS: Final = ("source", "target", "account", "securities_account")
 _ID: Final = re.compile(r"[\w./+#:-]+", re.ASCII)

@@ -137,7 +137,9 @@ def details(signed: SignedFact) -> Iterator[str]:
         return
     if transaction.code == OK and transaction.type in _ORDERS and transaction.deal is None:
         yield "This does not show that it was filled; prove the settlement or the holding for that."
-    if transaction.code == OK and transaction.changes and transaction.deal is None:
+    if transaction.deals:
+        yield _escape_line_breaks(f"By its receipt, {_list_capped(list(transaction.deals))}.")
+    elif transaction.code == OK and transaction.changes and transaction.deal is None:
         moves = []
         for change in transaction.changes:
             verb = "received" if change.minor > 0 else "gave"
@@ -149,7 +151,8 @@ def details(signed: SignedFact) -> Iterator[str]:
     if transaction.reason != transaction.proven_reason:
         yield f"The full reason, which may repeat the sender's words: {quoted(transaction.reason)}."
     for field, text in transaction.free_text.items():
-        yield f"Not verified: its sender wrote the {field} {quoted(text)}."
+        if text:
+            yield f"Not verified: its sender wrote the {field} {quoted(text)}."
 
 
 def _list_capped(items: list[str]) -> str:

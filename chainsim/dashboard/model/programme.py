@@ -6,6 +6,7 @@ The values are the same as in ``chainsim show``.
 """
 
 from collections import Counter
+from collections.abc import Iterable
 from typing import Final
 
 from chainsim.chain.browse.programme import Token, asset_class_of, programme_of
@@ -16,6 +17,7 @@ from chainsim.results.figures.money.shortfalls import StockStatement, stock_stat
 from chainsim.results.values.fork import Fork
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store import kinds
+from nodes.ledger.values.contract_records import Movement, trades_in
 
 MAX_SERIES: Final = 5
 """The table has a row for each series up to this many series, and a row for each class beyond."""
@@ -24,9 +26,11 @@ MAX_SERIES: Final = 5
 class Register:
     """The programme after one block, and the holdings of each party."""
 
-    def __init__(self, ledger: Ledger, statements: LastStatements) -> None:
+    def __init__(
+        self, ledger: Ledger, statements: LastStatements, fills: Iterable[Movement] = ()
+    ) -> None:
         state = LedgerState.of(ledger)
-        self.programme: Final = programme_of(state, statements=statements)
+        self.programme: Final = programme_of(state, statements=statements, fills=fills)
         self.series: Final = {series.id: series for series in state.entries(kinds.SERIES).values()}
         self.parties: Final = {party.id: party for party in state.entries(kinds.PARTY).values()}
         self.holdings: Final[dict[str, Counter[str]]] = {id_: Counter() for id_ in self.parties}
@@ -65,6 +69,8 @@ class RegisterReader:
         self._register: Register | None = None
         self._source: object = None
         """Identifies the chain behind the register: (count of the run's restarts, its branch)."""
+        self._fills: list[Movement] = []
+        """The trades that contracts have made up to the register's block."""
         self._statements: dict[str, StockStatement] = {}
         """The last statement about each series, up to the register's block."""
 
@@ -84,8 +90,12 @@ class RegisterReader:
             first = self._register.programme.height + 1
         else:  # The run was rewound, or follows another branch.
             self._statements.clear()
+            self._fills.clear()
         chain = run.simulation.measurement.forks.tree.chain
-        new_blocks = filter(None, map(chain.at, range(first, ledger.height + 1)))
+        new_blocks = list(filter(None, map(chain.at, range(first, ledger.height + 1))))
         self._statements |= last_statements(stock_statements_in(new_blocks))
-        self._register, self._source = Register(ledger, self._statements), source
+        if run.simulation.genesis.contracts:
+            for block in new_blocks:
+                self._fills += (fill for each in block.receipts for fill in trades_in(each.data))
+        self._register, self._source = Register(ledger, self._statements, self._fills), source
         return self._register

@@ -23,6 +23,7 @@ from nodes.block import Block
 from nodes.ledger.request_execution import MALFORMED
 from nodes.ledger.transactions import DvpPropose, decode_body
 from nodes.ledger.values.codes import OK
+from nodes.ledger.values.contract_records import RESULT
 
 MAX_LISTED: Final = 3
 """The rows below each block of the list, so that a full block doesn't displace all others."""
@@ -50,9 +51,12 @@ def _receipt_line(block: Block, position: int, subjects: Subjects) -> ReceiptLin
     request, receipt = block.batch.requests[position], block.receipts[position]
     body = decode_body(request.operation) if receipt.type != MALFORMED else None
     brief = f"{request.sender} proposes trade {body.id}" if isinstance(body, DvpPropose) else ""
+    result = dict(receipt.data).get(RESULT, "")
     return ReceiptLine(
         sanitise_line(f"{request.sender}#{request.number}"),
-        transaction_line(request.sender, body, subjects, is_accepted=receipt.code == OK),
+        transaction_line(
+            request.sender, body, subjects, is_accepted=receipt.code == OK, result=result
+        ),
         refusal_line(receipt.code, receipt.detail, body, subjects),
         sanitise_line(brief) if receipt.code == OK else "",
     )

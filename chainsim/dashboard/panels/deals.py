@@ -31,6 +31,7 @@ from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.outcomes.settled_deals import SettledDeal, settled_deals
 from nodes.ledger.values import details
 from nodes.ledger.values.codes import OK
+from nodes.ledger.values.contract_records import data_by_name
 from nodes.ledger.values.receipts import DVP_EXPIRE, PAYMENT_EXPIRE
 
 _HOLDER_LIMITS: Final = {
@@ -76,7 +77,7 @@ def receipt_lines(scene: Scene, business: Business) -> Iterator[Line]:
     subjects, receipt = scene.model.subjects, business.receipt
     if scene.fork and receipt.height >= scene.fork.height:
         return  # after a fork, the recorded receipts may come from different branches
-    data = dict(receipt.data)
+    data = data_by_name(receipt.data)
     if receipt.code != OK:
         yield line_for_refusal(business, scene.info, subjects)
     elif receipt.type in (DVP_EXPIRE, PAYMENT_EXPIRE):

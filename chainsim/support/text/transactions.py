@@ -24,6 +24,7 @@ from typing import Final
 import msgspec
 
 from chainsim.support.text.accounts import account_label
+from chainsim.support.text.calls import arguments_text, result_text
 from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.holder_limits import describe_limit_changes
 from chainsim.support.text.quantities import plural
@@ -79,10 +80,17 @@ def stored_transaction(body: str, type_name: str) -> tx.Transaction | None:
 
 
 def transaction_line(
-    sender: str, body: tx.Body | None, subjects: Subjects, *, is_accepted: bool, name: str = ""
+    sender: str,
+    body: tx.Body | None,
+    subjects: Subjects,
+    *,
+    is_accepted: bool,
+    name: str = "",
+    result: str = "",
 ) -> str:
     """A transaction as ``bank-a pays bank-b 227.55 PKR``. ``body`` is None if it is malformed, and
-    ``is_accepted`` says whether its receipt is known to be OK. ``name`` is shown for the sender."""
+    ``is_accepted`` says whether its receipt is known to be OK. ``name`` is shown for the sender.
+    ``result`` is the JSON of what a contract's call returned."""
     actor = name or sender
     if body is None:
         return sanitise_line(f"{actor} sends an operation that the ledger cannot read")
@@ -104,6 +112,8 @@ def transaction_line(
     if isinstance(body, tx.SeriesRestrict) and (changes := describe_limit_changes(body)):
         # This isn't in the template, which would treat a removed limit (None) as an unset field.
         line += f" to {changes}"
+    if result and isinstance(body, tx.ContractCall):
+        line += f", which returns {result_text(result, subjects.units)}"
     return sanitise_line(line)
 
 
@@ -122,6 +132,8 @@ def _field(body: tx.Body, name: str, form: str, sender: str, subjects: Subjects)
     """Formats the field ``name`` of a transaction in the template's ``form``. Returns None if the
     field isn't set, and an empty string for a true flag."""
     value = getattr(body, name)
+    if name == "arguments":
+        return arguments_text(value, subjects.units)
     if isinstance(value, bool):
         return "" if value else None
     if value in (None, msgspec.UNSET, ""):

@@ -16,6 +16,7 @@ from typing import Literal
 import msgspec
 
 from nodes.ledger.outcomes.deals import step_of
+from nodes.ledger.values.contract_records import MOVEMENT, Movement, notes_in
 from nodes.ledger.values.receipts import Posting
 from nodes.ledger.values.records import Series
 
@@ -57,6 +58,11 @@ def settled_deals(
     """Yields the deals of a receipt. A coupon or a redemption needs the terms of its bond
     (``series``) and ``cash_accounts``, which maps accounts of securities to their cash accounts.
     ``is_move`` marks an investor's change of custodian."""
+    if MOVEMENT in data:
+        # The postings of contracts come last. After a seizure or a redemption they only release.
+        movements = notes_in(data.items(), MOVEMENT, Movement)
+        postings = postings[: -2 * sum(len(movement.legs) for movement in movements)]
+        yield from contract_deals(data)
     step = step_of(type_name)  # the kind of deal that this type belongs to, and its effect on it
     match step.kind:
         case _ if is_move:
@@ -78,6 +84,23 @@ def settled_deals(
             yield from _one_way_deals(kind, postings)
         case _:
             yield from _one_way_deals("other", postings)
+
+
+def contract_deals(data: Mapping[str, str]) -> Iterator[SettledDeal]:
+    """Yields the transfers and trades that contracts made, from a receipt's ``data_by_name``."""
+    for movement in notes_in(data.items(), MOVEMENT, Movement):
+        first, last = movement.legs[0], movement.legs[-1]
+        changes = Counter[tuple[str, str]]()
+        for leg in movement.legs:
+            changes[leg.source, leg.asset] -= leg.amount
+            changes[leg.target, leg.asset] += leg.amount
+        # Nothing changes if a hold begins or is released, or if an account deals with itself.
+        if changed := {holding: delta for holding, delta in changes.items() if delta}:
+            goods = first.source, first.target, first.asset, first.amount
+            if movement.kind == "trade":
+                yield SettledDeal("trade", *goods, changed, last.asset, last.amount)
+            else:
+                yield SettledDeal("transfer", *goods, changed)
 
 
 def _net_changes(postings: Iterable[Posting]) -> dict[tuple[str, str], int]:

@@ -7,7 +7,7 @@ are in minor units.
 """
 
 import datetime
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Final, Literal
 
 import msgspec
@@ -108,4 +108,20 @@ def notes_in[Record](
     data: Iterable[tuple[str, str]], name: str, kind: type[Record]
 ) -> list[Record]:
     """The records that a receipt's ``data`` has under ``name``, in their order."""
-    return [msgspec.json.decode(text, type=kind) for key, text in data if key == name]
+    notes = (note for key, text in data if key == name for note in text.split("\n"))
+    return [msgspec.json.decode(note, type=kind) for note in notes]
+
+
+def data_by_name(data: Sequence[tuple[str, str]]) -> dict[str, str]:
+    """A receipt's ``data`` as a dict. The notes of contracts that share a name become lines of one
+    text, which ``notes_in`` can read. Of other entries that share a name, only the last is kept."""
+    by_name = dict(data)
+    if len(by_name) < len(data):
+        for name in by_name.keys() & (MOVEMENT, DEBT, ENDED_HOLD):
+            by_name[name] = "\n".join(text for key, text in data if key == name)
+    return by_name
+
+
+def trades_in(data: Iterable[tuple[str, str]]) -> list[Movement]:
+    """The trades that contracts made in a receipt with this ``data``."""
+    return [each for each in notes_in(data, MOVEMENT, Movement) if each.kind == "trade"]

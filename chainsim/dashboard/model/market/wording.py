@@ -80,7 +80,7 @@ def subject(market: Market, item: Item) -> str:
         return f"auction {row.reference} (face value)"
     if row.kind == "allotment" and row.reference in market.books.auctions:
         return f"auction {row.reference}"
-    if row.kind in ("trade", "mint", "burn", "seizure"):
+    if row.kind in ("trade", "mint", "burn", "seizure", "debt"):
         return f"{row.kind}, {_payers_to_payees(market, item)}"
     return row_wording.subject(summarise(item.rows, market.table.clock.day_us).totals[0])
 

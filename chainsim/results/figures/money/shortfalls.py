@@ -27,6 +27,7 @@ from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.outcomes.settled_deals import settled_deals
 from nodes.ledger.values import details
 from nodes.ledger.values.codes import E_LATE, OK
+from nodes.ledger.values.contract_records import data_by_name
 from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.order import body_of
 from scenarios.verbs.spec import ANY_CODE
@@ -215,7 +216,7 @@ class _Vaults:
 
     def _count_deals(self, receipt: Receipt) -> None:
         """Add what a receipt sold or redeemed to the totals of the ongoing shortfalls."""
-        for deal in settled_deals(receipt.type, dict(receipt.data), receipt.postings):
+        for deal in settled_deals(receipt.type, data_by_name(receipt.data), receipt.postings):
             if not (deal.quantity and (shortfall := self.lasting.get(deal.asset))):
                 continue
             if deal.kind in ("trade", "allotment"):
