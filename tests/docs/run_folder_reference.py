@@ -8,7 +8,7 @@ from chainsim.chain.browse.programme import Programme, Token
 from chainsim.chain.browse.programme_history import CapPeak, ValuePeak
 from chainsim.chain.browse.statement_values import DealLine, Statement
 from chainsim.chain.browse.token_values import TokenValue
-from chainsim.chain.browse.values import Account, ShownEntry
+from chainsim.chain.browse.values import Account, Contract, ShownEntry
 from chainsim.chain.export import goaml_settings
 from chainsim.chain.proofs.checking import SignedFact
 from chainsim.chain.proofs.facts import Fact
@@ -70,6 +70,7 @@ SHOW = {
     "An account": Account,
     "statements": Statement,
     "deals": DealLine,
+    "A contract": Contract,
     "The programme": Programme,
     "cap_peak": CapPeak,
     "value_peak": ValuePeak,

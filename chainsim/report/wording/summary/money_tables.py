@@ -104,7 +104,8 @@ def setback_table(summary: RunSummary, names: Names, limit: int) -> Table:
         outcome = Cell("\n".join(filter(None, lines)), STYLES.get(row.outcome, "warning"))
         # Name the series of a security, or its amount would be mistaken for cash.
         asset = "" if row.currency else f"of {row.series}"
-        subject = " ".join(filter(None, (row.kind, row.reference, asset)))
+        reference = f"in {row.reference}" if row.kind == "debt" else row.reference
+        subject = " ".join(filter(None, (row.kind, reference, asset)))
         parties = names.account(row.debtor), names.account(row.creditor)
         amounts = "\n".join(row_wording.amounts(details, row))
         rows.append((*parties, subject, row.series, amounts, *_time_cells(row, clock), outcome))

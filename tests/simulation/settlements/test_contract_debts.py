@@ -1,0 +1,91 @@
+"""The debts that contracts state are rows of the table of settlements."""
+
+import pytest
+
+import chainsim
+from chainsim.studies.stress.screening.refusals import screening_obstacle
+from tests.simulation.settlements.loans import called, market
+
+PROMISE = called(1, "ash", "loans.promise(name='a', to='elm', amount='100 USD', by='10s')")
+TERMS = "bonds='1,000 USD BOND', loan='950 USD', repay='951 USD', term='10s'"
+REPO = (
+    called(
+        1,
+        "ash",
+        f"repo.offer(name='r', to='elm', {TERMS})",
+    ),
+    called(2, "elm", "repo.lend(name='r')"),
+    called(9, "ash", "repo.repay(name='r')", expect_code="any"),
+    called(15, "elm", "repo.close_out(name='r')", expect_code="any"),
+)
+CRASH = {"faults": ["crash node=ash at=8s for=12s"], "expect": {"beside": "undisturbed"}}
+
+
+def repaid(at_s, dollars):
+    return called(at_s, "ash", f"loans.repay(name='a', amount='{dollars} USD')")
+
+
+def rows_of(run):
+    """The (kind, outcome, cents) of each row, of a run in which no check has failed."""
+    assert not [check.name for check in run.summary.checks if check.findings]
+    return [(row["kind"], row["outcome"], row["amount_minor"]) for row in run.settlements.rows()]
+
+
+@pytest.mark.parametrize(
+    ("steps", "parts"),
+    [
+        ([], [("unpaid", 100)]),
+        ([repaid(2, 30), repaid(12, 70)], [("on-time", 30), ("late", 70)]),
+        (
+            [repaid(2, 30), called(3, "elm", "loans.waive(name='a')")],
+            [("on-time", 30), ("void", 70)],
+        ),
+        (
+            [repaid(2, 30), called(3, "elm", "loans.give_up(name='a')")],
+            [("on-time", 30), ("failed", 70)],
+        ),
+    ],
+)
+def test_each_part_of_a_debt_is_one_row_with_its_own_outcome(steps, parts):
+    run = chainsim.run(market(PROMISE, *steps))
+    assert rows_of(run) == [("debt", outcome, 100 * dollars) for outcome, dollars in parts]
+
+
+def test_a_debt_with_a_date_is_due_at_the_end_of_that_day():
+    promise = "loans.promise_for(name='{}', to='elm', amount='{} USD', day='{}')"
+    run = chainsim.run(
+        market(
+            called(1, "ash", promise.format("a", 1, "2027-03-01")),
+            called(1, "ash", promise.format("b", 2, "2027-03-01")),
+            called(1, "ash", promise.format("c", 3, "2027-06-01")),
+            repaid(2, 1),
+            calendar={"start": "2027-03-01", "day": "10s"},
+        )
+    )
+    assert [row[1:] for row in rows_of(run)] == [("on-time", 100), ("unpaid", 200), ("open", 300)]
+
+
+def test_a_trade_that_pays_a_debt_counts_once():
+    assert rows_of(chainsim.run(market(*REPO))) == [
+        ("trade", "on-time", 950_00),
+        ("debt", "on-time", 951_00),
+    ]
+
+
+def test_a_default_names_its_parties_and_is_blamed_on_the_debtors_crash():
+    run = chainsim.run(market(*REPO, **CRASH))
+    assert rows_of(run) == [("trade", "on-time", 950_00), ("debt", "failed", 951_00)]
+    [default] = run.summary.settlements.details.worst
+    assert (default.debtor, default.creditor) == ("ash/cash", "elm/cash")
+    assert (default.baseline.harm, default.baseline.cause.kind) == (951_00, "absent")
+
+
+def test_the_harm_to_a_debt_is_what_the_faults_left_unpaid_of_all_its_parts():
+    steps = PROMISE, repaid(2, 30), repaid(9, 20), repaid(9, 40)
+    faults = {"faults": ["crash node=ash at=8s"], "expect": CRASH["expect"]}
+    [unpaid] = chainsim.run(market(*steps, **faults)).summary.settlements.details.worst
+    assert (unpaid.amount, unpaid.baseline.harm) == (70_00, 60_00)
+
+
+def test_a_stress_test_of_contracts_is_not_screened():
+    assert "contract" in screening_obstacle(chainsim.load(market(*REPO)))
