@@ -7,6 +7,7 @@ scenario loader adds a ``days`` workload, which opens the days, or else warns.
 A workload declares that need with ``NEEDS_DAYS``, and a transaction type with the trait "dated".
 Other transactions need a date only if they involve a trade's settlement date, a credential's expiry
 (``ClaimAdd``), a bond's limit on transfers within some days, or its minimum holding period.
+Contracts need one if a day ends within the run.
 """
 
 from collections.abc import Iterator
@@ -101,7 +102,11 @@ def _expects_no_day(document: Raw) -> bool:
 def _dated_steps(scenario: Scenario) -> Iterator[str]:
     """Yield the paths of the planned steps that need a business day."""
     context = cheap_context(scenario)
-    last_day = planned_timetable(scenario).date_at(scenario.duration - 1)
+    timetable = planned_timetable(scenario)
+    last_day = timetable.date_at(scenario.duration - 1)
+    # Without days, a contract's date would stand still, and a debt with a date would never be due.
+    if scenario.contracts and (last_day > timetable.first or scenario.calendar.hours):
+        yield f"contracts.{next(iter(scenario.contracts))}"
     owners = {account.id: account.owner for account in context.genesis.accounts}
     known = context.definitions()
     rules = {id_: definition.series.rules for id_, definition in known.items()}
