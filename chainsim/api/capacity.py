@@ -20,7 +20,7 @@ from msgspec.structs import replace
 from chainsim.api.results import Variation
 from chainsim.explore.sweep.executors import OnFallback, require_importable, workers
 from chainsim.studies.planning.capacity.bisection import Bisection
-from chainsim.studies.planning.capacity.limit import Limit, parse_limit
+from chainsim.studies.planning.capacity.limit import ContractLimit, Limit, parse_limit
 from chainsim.studies.planning.capacity.search import Capacity as OneSeed
 from chainsim.studies.planning.capacity.search import CapacitySearch
 from chainsim.studies.planning.capacity.trials import Steps, Trial, Trials
@@ -67,11 +67,15 @@ def search_capacity(
     requests. Raises ``Refused`` or ``SearchInterrupted``.
     """
     try:
-        bound, number = parse_limit(limits[-1], *limits[:-1]), Bisection(*ends).number
+        number = Bisection(*ends).number
     except ValueError as error:
         raise Refused(str(error)) from None
     fixed = (f"{SEARCH}=",)
     first, _ = (load(None, (f"{path}={end}", *fixed)) for end in ends)  # validates both ends
+    try:
+        bound = parse_limit(limits[-1], *limits[:-1], scenario=first)
+    except ValueError as error:
+        raise Refused(str(error)) from None
     jobs = min(jobs, seeds)
     require_importable([first], jobs)
 
@@ -250,6 +254,8 @@ class Capacity(Variation):
         metric = limit.metric
         if trial.failure == "backlog":
             reason = "the network falls behind" if trial.is_behind else "latency has not settled"
+        elif isinstance(limit, ContractLimit):
+            reason = f"{metric}: {limit.compare(row)[1]}"
         elif metric not in row.metrics:
             reason = f"the run did not measure {metric}"
         else:

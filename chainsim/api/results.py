@@ -11,13 +11,23 @@ from typing import Final
 
 from chainsim.api.run_outcome import Outcome, Run
 from chainsim.api.table import Table
-from chainsim.api.varying import csv_lines, rank_cells
+from chainsim.api.varying import contract_cells, csv_lines, rank_cells
 from chainsim.explore.sweep.report import SweepReport
 from chainsim.explore.sweep.terminal import caveats, headline
 from chainsim.report.terminal.layout import UNICODE
-from chainsim.studies.planning.medians import count_runs_with_outage, group_by_point, median_figure
+from chainsim.studies.planning.medians import (
+    count_runs_with_outage,
+    group_by_point,
+    median_contract_figure,
+    median_figure,
+)
 from chainsim.studies.planning.money import PHRASES
-from chainsim.studies.planning.variation import Point, RunRow, limited_figures
+from chainsim.studies.planning.variation import (
+    Point,
+    RunRow,
+    contract_figure_names,
+    limited_figures,
+)
 from chainsim.studies.stress.ranking import Ranking
 from chainsim.support.exit_codes import ExitCode, decisive_exit_code
 from scenarios.syntax.overrides import parse_setting
@@ -61,7 +71,13 @@ class Variation(Outcome):
         self.table: Final = Table.of(tuple(lines[0]), (tuple(line.values()) for line in lines))
         """One row per run: the varied settings, then the figures of ``run --vary --csv``."""
         points, limited = group_by_point(rows), limited_figures(rows)
-        medians = [settings(point) | _medians(runs, limited) for point, runs in points.items()]
+        of_contracts = contract_figure_names(rows)
+        medians = [
+            settings(point)
+            | _medians(runs, limited)
+            | contract_cells({name: median_contract_figure(name, runs) for name in of_contracts})
+            for point, runs in points.items()
+        ]
         self.medians: Final = Table.of(
             tuple(medians[0]), (tuple(line.values()) for line in medians)
         )

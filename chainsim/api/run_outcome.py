@@ -198,21 +198,16 @@ class Run(Outcome):
 
     @cached_property
     def figures(self) -> Table:
-        """Every measured figure: its raw value (µs, per hour, millionths, minor units) and text."""
-        return Table.of(
-            ("name", "value", "unit", "at_least", "text", "definition"),
-            (
-                (
-                    figure.name,
-                    figure.value,
-                    figure.metric.unit,
-                    figure.at_least,
-                    str(figure),
-                    figure.metric.meaning,
-                )
-                for figure in self.summary.measured.values()
-            ),
-        )
+        """Every measured figure: its raw value (µs, per hour, millionths, minor units) and text.
+        That of a contract is a ``Decimal`` in its ``unit``, or None."""
+        rows: list[tuple[object, ...]] = [
+            (name, each.value, each.metric.unit, each.at_least, str(each), each.metric.meaning)
+            for name, each in self.summary.measured.items()
+        ]
+        for name, figure in (self.summary.contract_figures or {}).items():
+            meaning = "a contract's figure after the last block"
+            rows.append((name, figure.value, figure.full_unit, False, str(figure), meaning))
+        return Table.of(("name", "value", "unit", "at_least", "text", "definition"), rows)
 
     @cached_property
     def log(self) -> Table:
@@ -303,4 +298,5 @@ class Run(Outcome):
         if rows and (caveat := wording.SOURCES[money.source]):
             rows.append(("note", caveat))
         rows += [(figure.metric.label, str(figure)) for figure in self.summary.shown("is_listed")]
+        rows += [(name, str(each)) for name, each in (self.summary.contract_figures or {}).items()]
         return Table.of(("figure", "value"), [*rows, ("digest", self.digest[:16])])

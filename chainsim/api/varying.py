@@ -5,12 +5,13 @@ figures. Amounts are in minor units, such as cents. A *screened* row is a quick 
 of the market without consensus. The manual is generated from the lists in the docstrings here.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
+from chainsim.checks.contract_figure import ContractFigure
 from chainsim.results.values.money.totals import COLUMNS
 from chainsim.studies.planning.money import HARM
-from chainsim.studies.planning.variation import RunRow, limited_figures
+from chainsim.studies.planning.variation import RunRow, contract_figure_names, limited_figures
 from chainsim.studies.stress.ranking import Ranking
 from scenarios.syntax.overrides import parse_setting
 from scenarios.tables.metrics import METRICS, MONEY_FIGURES, URGENT_FIGURES
@@ -35,13 +36,25 @@ def csv_lines(rows: Sequence[RunRow]) -> list[dict[str, object]]:
     # Runs may vary different settings, but every line of a CSV file needs the same columns.
     paths = {parse_setting(setting).path: None for row in rows for setting in row.point}
     paths.pop("seed", None)
-    unlisted = [name for name in limited if not (METRICS[name].is_listed or name in MONEY_FIGURES)]
+    built_in = (name for name in limited if name in METRICS)
+    of_contracts = contract_figure_names(rows)
+    unlisted = [name for name in built_in if not (METRICS[name].is_listed or name in MONEY_FIGURES)]
     return [
         paths
         | dict((*cells(row), *_money_cells(row, assets), *_figure_cells(row, names, harmed_assets)))
         | {name: row.value(name) for name in unlisted}
+        | contract_cells({name: row.contract_figures.get(name) for name in of_contracts})
         for row in rows
     ]
+
+
+def contract_cells(figures: Mapping[str, ContractFigure | None]) -> dict[str, object]:
+    """The value and the unit of each of the contracts' figures."""
+    by_heading: dict[str, object] = {}
+    for name, figure in figures.items():
+        by_heading[name] = figure.value if figure else None
+        by_heading[f"{name}.unit"] = figure.full_unit if figure else ""
+    return by_heading
 
 
 def rank_cells(
@@ -138,6 +151,8 @@ def cells(row: RunRow) -> Iterator[tuple[str, object]]:
       ``due``, ``on_time``, ``late``, ``failed`` and ``open`` settlements. A value that is partly
       unknown is empty.
     - ``value_held_up_EUR_minor``, ``mean_delay_EUR_us``: Each figure of money in each asset.
+    - ``CONTRACT.FIGURE``, ``CONTRACT.FIGURE.unit``: Each figure of a contract, and its unit. Its
+      money is in major units.
     """
     for setting in map(parse_setting, row.point):
         if setting.path != "seed":  # already one of FIGURES

@@ -40,7 +40,7 @@ from scenarios.verbs.spec import VerbError
 def load_program(deployed: DeployedContract, names: Names) -> ContractProgram:
     """Import a contract, and let the ledgers of this process run it. Raises ``VerbError``, whose
     field is ``code`` or a setting."""
-    kind = _contract_class(deployed.code)
+    kind = contract_class(deployed.code)
     types, stated = setting_types(kind), msgspec.json.decode(deployed.settings)
     required = [name for name in types if not hasattr(kind, name)]
     settings = _typed_values(stated, types, required, names, "setting")
@@ -72,7 +72,8 @@ def contract_problems(genesis: Genesis) -> Iterator[ScenarioError]:
                 yield ScenarioError(f"{path}.{error.field}", str(error))
 
 
-def _contract_class(code: str) -> type[Contract]:
+def contract_class(code: str) -> type[Contract]:
+    """Import and validate the class ``module:Class``. Raises ``VerbError``."""
     if ":" not in code:
         raise VerbError("code", 'expected the class of the contract, like "escrow:Escrow"')
     try:
@@ -131,7 +132,7 @@ class CallReader:
         if id_ not in self._classes:
             self._classes[id_] = None
             with suppress(VerbError):
-                self._classes[id_] = _contract_class(self._deployed[id_].code)
+                self._classes[id_] = contract_class(self._deployed[id_].code)
         return self._classes[id_]
 
 
@@ -188,7 +189,8 @@ def _typed(value: Any, hint: Any, names: Names) -> object:
     return msgspec.convert(value, hint)
 
 
-def _money(value: object, names: Names) -> Money:
+def read_money(value: object, names: Names) -> Money:
+    """Read an amount as a verb does. Raises ``ValueError`` or ``VerbError``."""
     if not isinstance(value, str):
         raise ValueError(f'expected an amount with its asset, like "5 USD", got {value!r}')
     plain = plain_amount(amounts_of(names), value, "")
@@ -220,7 +222,7 @@ def _party(value: object, names: Names) -> str:
 
 
 _READERS: Final[dict[object, Callable[[object, Names], object]]] = {
-    Money: _money,
+    Money: read_money,
     Decimal: _decimal,
     datetime.timedelta: _duration,
     PartyId: _party,

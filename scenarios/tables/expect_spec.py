@@ -5,6 +5,7 @@ The manual is generated from the docstrings of the fields.
 
 from typing import Final, Literal
 
+from scenarios.tables.contract_bound import is_contract_figure
 from scenarios.tables.metrics import METRICS
 from scenarios.tables.table import Count, Name, Role, Table
 from scenarios.values.units import Duration, Money
@@ -79,11 +80,17 @@ class ExpectMetric(Table, frozen=True, kw_only=True):
     """A comparison of one of the run's metrics with ``value``."""
 
     name: str
-    """The figure's name or label; docs/reference/figures.md lists all."""
+    """The figure's name or label; docs/reference/figures.md lists all. That of a contract is
+    ``CONTRACT.FIGURE``."""
     op: Literal["==", "!=", "<", "<=", ">", ">="] = "=="
     """The comparison, with the measured value on the left."""
     value: int | str
     """A number, or a quantity with its unit (``"2s"``, ``"99.9%"``, ``"100.00 EUR"``)."""
+
+    @property
+    def is_of_contract(self) -> bool:
+        """Whether the figure is a contract's, and so is not in ``METRICS``."""
+        return is_contract_figure(self.name)
 
 
 class Expect(Table, frozen=True, kw_only=True):
@@ -176,5 +183,5 @@ class Expect(Table, frozen=True, kw_only=True):
     @property
     def compares(self) -> bool:
         """Whether the run is compared with the same run without faults."""
-        metrics = (METRICS[limit.name] for limit in self.metric)
+        metrics = (METRICS[limit.name] for limit in self.metric if not limit.is_of_contract)
         return self.beside is not None or any(metric.needs_baseline for metric in metrics)

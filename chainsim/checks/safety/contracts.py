@@ -9,6 +9,7 @@ from typing import Final
 
 from chainsim.checks.base import Text
 from chainsim.checks.context import CheckContext
+from chainsim.checks.contract_figure import ContractFigure
 from chainsim.checks.results import label, transaction_body_of
 from chainsim.checks.safety.replayed import Reexecution
 from chainsim.support.text.quantities import plural
@@ -31,6 +32,7 @@ class Contracts(Reexecution):
 
     def __init__(self, context: CheckContext) -> None:
         # A run without contracts must not pay for these imports.
+        from chainsim.checks.safety.figure_samples import FigureSamples
         from nodes.ledger.contracts.program import marked_methods
         from scenarios.plan.contracts import load_programs
 
@@ -44,6 +46,18 @@ class Contracts(Reexecution):
         self._broken: Final[set[str]] = set()
         """The invariants that were false when they were last asked, as ``contract.method``."""
         self._blocks = 0
+        self._samples: Final = FigureSamples(self._programs, self._state, context.duration_us)
+
+    def _state(self) -> TxContext:
+        assert self._ledger is not None, "contracts are in a genesis"
+        return self._ledger.reader(self._time_us)
+
+    def figures(self) -> dict[str, ContractFigure]:
+        """The contracts' figures after the blocks so far."""
+        return self._samples.figures()
+
+    def before_block(self, record: Executed) -> None:
+        self._samples.before_block(record.at_us)
 
     def after_block(
         self, ledger: Ledger, record: Executed, block: Block, difference: Text | None

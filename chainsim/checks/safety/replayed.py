@@ -31,9 +31,13 @@ class Reexecution(ChainProperty):
         ledger = self._ledger
         while ledger is not None and ledger.height + 1 in self._waiting:
             record, block = self._waiting.pop(ledger.height + 1)
+            self.before_block(record)
             outcome = ledger.execute_block(record.sequence, self._time_us, block.batch)
             self._time_us = outcome.time_us
             self.after_block(ledger, record, block, self._difference(outcome, block))
+
+    def before_block(self, record: Executed) -> None:
+        """Called while the ledger still has the state before the block of ``record``."""
 
     def after_block(
         self, ledger: Ledger, record: Executed, block: Block, difference: Text | None

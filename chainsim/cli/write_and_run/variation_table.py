@@ -3,8 +3,8 @@
 The short output is one table of the main figures. With ``--verbose``, columns that don't fit go
 into further tables, which repeat the setting columns.
 
-Every figure that a limit names has a column. A column that is not listed here shows the figure with
-that label.
+Every figure of a contract, and every figure that a limit names, has a column. A column that is not
+listed here shows the figure with that label.
 
 - ``verdict``: ``holds``; ``UNSAFE`` or ``STALLS`` for a violation, even an expected one; ``unmet``
   for an expectation; what happened to the money, such as ``money late``; or ``not judged``.
@@ -49,12 +49,13 @@ from chainsim.studies.planning.medians import (
     has_served_rate,
     in_business_currency,
     median,
+    median_contract_figure,
     median_figure,
     median_served_rate,
 )
 from chainsim.studies.planning.money import Harm
 from chainsim.studies.planning.setting_labels import headings, labels
-from chainsim.studies.planning.variation import RunRow, limited_figures
+from chainsim.studies.planning.variation import RunRow, contract_figure_names, limited_figures
 from chainsim.studies.stress.ranking import DELAY, HELD_UP
 from chainsim.support.text.quantities import long_duration
 from scenarios.syntax.overrides import parse_setting
@@ -163,9 +164,10 @@ def brief_tables(
     rows: Sequence[RunRow], width: int, extra: Iterable[ResultColumn] = ()
 ) -> Iterator[Table]:
     """One table that fits ``width``, with as many of the ``BRIEF`` columns as there is room for.
-    Figures with a limit come first, and get further tables if even they don't fit."""
+    Figures with a limit and those of contracts come first, and get further tables if even they
+    don't fit."""
     settings, figures = _columns(rows, width, extra)
-    limited = limited_figures(rows)
+    limited = _required_figures(rows)
     names = dict.fromkeys((*VERDICT_COLUMNS, *limited, *BRIEF))
     ranked = [column for name in names for column in figures if column.name == name]
     shown = _figures_that_fit(settings, ranked, width)
@@ -201,7 +203,7 @@ def load_tables(
         main.append(ResultColumn(heading, _median_cells(name, groups)))
     in_main = {LOAD_THROUGHPUT, *LOAD_PERCENTILES.values()}
     others = [column for column in others if column.name not in in_main]
-    limited = limited_figures(rows)
+    limited = _required_figures(rows)
     main += (column for column in others if column.name in limited)
     refused = [max((load.refused for load in group), default=0) for group in loads]
     if any(refused):
@@ -216,6 +218,11 @@ def load_tables(
         yield from _split(
             settings, [column for column in others if column.name not in shown], width
         )
+
+
+def _required_figures(rows: Sequence[RunRow]) -> list[str]:
+    """The figures that even a brief table shows."""
+    return [*limited_figures(rows), *contract_figure_names(rows)]
 
 
 def _split(settings: list[Column], figures: list[ResultColumn], width: int) -> Iterator[Table]:
@@ -282,6 +289,9 @@ def _columns(
         for asset in _assets_with_figure(name, groups):
             figures.append(ResultColumn(name, [_worst_seed(name, runs, asset) for runs in groups]))
     figures += [*_hold_up_columns(groups), *_delay_columns(groups), *_urgent(groups)]
+    for name in contract_figure_names(rows):
+        cells = [str(median_contract_figure(name, runs)) for runs in groups]
+        figures.append(ResultColumn(name, cells))
     if len(rows) > len(points) and count_runs_with_outage(rows):
         counts = [f"{count_runs_with_outage(runs)} of {len(runs)}" for runs in groups]
         figures.append(ResultColumn("outage in", counts))
@@ -299,7 +309,7 @@ def _columns(
             figures.append(ResultColumn(name, _median_cells(name, groups)))
     shown = {column.name for column in figures}
     for name in limited_figures(rows):
-        if name not in shown:
+        if name in METRICS and name not in shown:
             figures += _figure_columns(name, groups)
     for name, cost in COSTS.items():
         figures.append(ResultColumn(name, [_median_cost_cell(cost, runs) for runs in groups]))

@@ -35,6 +35,7 @@ from chainsim.report.drawing.templates import asset, environment
 from chainsim.report.pages import charts, ledger, load_charts, spacetime, tables
 from chainsim.report.pages.backdrop import lanes_of
 from chainsim.report.pages.cap_chart import plot_cap_use
+from chainsim.report.pages.contract_charts import plot_contract_figures
 from chainsim.report.pages.explorer import explorer_of
 from chainsim.report.pages.money import money_table
 from chainsim.report.replay.observed import Observed
@@ -117,6 +118,7 @@ def page(observed: Observed) -> str:
         "cap": plot_cap_use(measures.cap_use, measures.daily_value_cents)
         if measures.cap_use
         else None,
+        "contracts": plot_contract_figures(summary),
         "waits": charts.waits(observed) if has_timeline else None,
         "stages": load_charts.stages(observed),
         "diagram": diagram.model,

@@ -198,4 +198,5 @@ def _expectation_phrases(scenario: Scenario) -> Iterable[str]:
         amount = parse_amount(balance.amount)
         yield f"balance {balance.account}{where}: {units.text(amount.minor, amount.asset)}"
     for metric in expect.metric:
-        yield f"{METRICS[metric.name].label} {metric_wanted(metric)}"
+        label = metric.name if metric.is_of_contract else METRICS[metric.name].label
+        yield f"{label} {metric_wanted(metric)}"

@@ -12,6 +12,7 @@ import msgspec
 
 from chainsim.checks.base import CheckResult
 from chainsim.checks.context import RunEnd
+from chainsim.checks.contract_figure import ContractFigure
 from chainsim.results.figures.highlights.unserved import unserved_parties
 from chainsim.results.figures.measures import Measures
 from chainsim.results.figures.money.totals import summarise_settlements
@@ -100,6 +101,8 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The limits on a security's holders, such as a maximum share, that are exceeded at the end."""
     unplanned: tuple[UnplannedPayment, ...] = ()
     """The coupons and redemptions that fell due only because ``--fault`` lengthened the run."""
+    contract_figures: dict[str, ContractFigure] = {}
+    """The contracts' figures, by names of the form ``CONTRACT.FIGURE``."""
 
     @property
     def shortfalls(self) -> tuple[Shortfall, ...]:

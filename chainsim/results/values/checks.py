@@ -200,7 +200,7 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     def title(self) -> str:
         """The name to display. For a limit on a figure, it is that figure's label."""
         labels = {f"metric {name}": metric.label for name, metric in METRICS.items()}
-        return labels.get(self.name, self.name)
+        return labels.get(self.name, self.name.removeprefix("metric "))
 
     @property
     def shown(self) -> Shown:

@@ -13,6 +13,7 @@ from typing import Any, Literal, get_args
 
 import msgspec
 
+from chainsim.checks.contract_figure import ContractFigure
 from chainsim.results.storage.run_folder import FORMAT
 from chainsim.results.values.changes import Changes
 from chainsim.results.values.checks import (
@@ -274,6 +275,11 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The ids that ``consensus.leaders`` stands for at the start, in the order of their turns;
     unset without that list. While none of them is a validator (see ``service.voters``), any
     validator may lead."""
+    contract_figures: dict[str, ContractFigure] | msgspec.UnsetType = msgspec.UNSET
+    """The contracts' figures, by names of the form ``CONTRACT.FIGURE``; unset without any. Each has
+    its ``kind`` (``money``, ``duration`` or ``number``), ``unit``, the ``asset`` of money, the
+    ``value`` at the end, and a ``history`` of at most about 200 pairs of time and value. A value is
+    an exact decimal string, of major units or microseconds, or null if nothing was measured."""
 
     @property
     def has_unrecorded_fork(self) -> bool:

@@ -342,6 +342,7 @@ def summarise(
         view_changes_attempted=measures.history.views_attempted,
         rules_version=rules_version(scenario),
         figures=measures.values,
+        contract_figures=result.contract_figures or msgspec.UNSET,
         at_least=tuple(name for name, figure in measures.figures.items() if figure.at_least),
         observers=observers,
         clock=result.clock,

@@ -159,6 +159,10 @@ class MeteredRun:
             halt_us=halt.length_us if halt else 0,
             loads=with_bottlenecks(scenario, loads, known, checkpoint, may_try=not self._searched),
             limited=scenario.expect.limited_figures,
+            contract_figures={
+                name: msgspec.structs.replace(figure, history=())
+                for name, figure in result.contract_figures.items()
+            },
         )
         # If an extra, longer run judged the load, report the bottleneck of that run too.
         if row.load and row.load.bottleneck:

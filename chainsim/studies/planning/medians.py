@@ -8,6 +8,7 @@ from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 
+from chainsim.checks.contract_figure import ContractFigure
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.percentiles import percentile
 from chainsim.studies.planning.variation import Point, RunRow
@@ -63,6 +64,14 @@ def median_figure(name: str, runs: Iterable[RunRow], asset: str = "") -> Measure
         (value + 1 if figure.at_least else figure.value for figure in known), upper=upper
     )
     return known[0]._replace(value=value, at_least=risen != value, at_most=None)
+
+
+def median_contract_figure(name: str, runs: Iterable[RunRow]) -> ContractFigure:
+    """A contract's figure in the run with the lower middle value, of those that have a value."""
+    figures = (run.contract_figures.get(name, ContractFigure()) for run in runs)
+    known = [figure for figure in figures if figure.value is not None]
+    known.sort(key=lambda figure: figure.value or 0)
+    return known[(len(known) - 1) // 2] if known else ContractFigure()
 
 
 def median_served_rate(runs: Iterable[RunRow]) -> int | None:

@@ -13,6 +13,7 @@ from typing import Final, Literal
 
 import msgspec
 
+from chainsim.checks.contract_figure import ContractFigure
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.steady_load import Backlog, Bottleneck, ServedLoad
 from chainsim.studies.planning.money import Money
@@ -96,6 +97,8 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     """The outcome of each workload with a rate, including whether the network ``keeps_up``."""
     limited: tuple[str, ...] = ()
     """The names of the figures that have a limit, in the scenario or from ``--limit``."""
+    contract_figures: dict[str, ContractFigure] = {}
+    """The contracts' figures as in a run's summary, but with an empty ``history``."""
 
     @property
     def load(self) -> ServedLoad | None:
@@ -149,6 +152,11 @@ def limited_figures(rows: Iterable[RunRow]) -> list[str]:
     """The figures that have a limit in any of the runs. Every table has a column for each."""
     names = chain.from_iterable(row.limited for row in rows)
     return list(dict.fromkeys(names))
+
+
+def contract_figure_names(rows: Iterable[RunRow]) -> list[str]:
+    """The contracts' figures in any of the runs. Every table has a column for each."""
+    return list(dict.fromkeys(chain.from_iterable(row.contract_figures for row in rows)))
 
 
 def screened_row(point: Point, seed: int, money: Money, halt_us: int = 0) -> RunRow:

@@ -70,7 +70,9 @@ class Money(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     def _amount_of(self, other: object) -> Decimal:
         if not isinstance(other, Money):
-            raise TypeError(f"expected Money beside {self}, got {other!r}; use .amount for a number")
+            raise TypeError(
+                f"expected Money beside {self}, got {other!r}; use .amount for a number"
+            )
         if other.asset != self.asset:
             raise TypeError(f"{self} and {other} are of different assets")
         return other.amount
@@ -98,10 +100,14 @@ def money_of(ctx: TxContext, minor: int, asset: str) -> Money:
     return Money(Decimal(minor).scaleb(-_decimal_places(ctx, asset)), asset)
 
 
+def unit_of(ctx: TxContext, asset: str) -> str:
+    """The currency, or the commodity's unit, in which ``Money`` of an asset counts."""
+    if asset in ctx.genesis.currencies:
+        return asset
+    if (series := ctx.series(asset)) is None:
+        raise Refused(E_CURRENCY, f"{asset} is no currency or series of this chain")
+    return commodity_unit(series.metal, series.unit) or series.currency
+
+
 def _decimal_places(ctx: TxContext, asset: str) -> int:
-    unit = asset
-    if asset not in ctx.genesis.currencies:
-        if (series := ctx.series(asset)) is None:
-            raise Refused(E_CURRENCY, f"{asset} is no currency or series of this chain")
-        unit = commodity_unit(series.metal, series.unit) or series.currency
-    return decimal_places_of(unit, dict(ctx.genesis.decimals))
+    return decimal_places_of(unit_of(ctx, asset), dict(ctx.genesis.decimals))

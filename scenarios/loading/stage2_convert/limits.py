@@ -1,7 +1,7 @@
 """Reads limits such as ``longest outage <= 3s``, from ``expect.metric`` or the option ``--limit``.
 
 A limit bounds a *figure*, one of a run's measurements. Users may name the figure by its *label* in
-the summary; the resulting table has its name in ``METRICS``.
+the summary; the resulting table has its name in ``METRICS``. A contract's figure has no label.
 """
 
 import re
@@ -10,11 +10,12 @@ from typing import Any, Final
 
 from scenarios.errors import ScenarioError, quoted
 from scenarios.syntax.raw import array_at
+from scenarios.tables.contract_bound import is_contract_figure
 from scenarios.tables.metric_text import figure_named
 from scenarios.tables.metrics import METRICS
 
 EXAMPLE: Final = '"longest outage <= 3s"'
-_LIMIT: Final = re.compile(r"([\w ]++)\s*+(<=|>=|<|>|==|!=)\s*+(.+)")
+_LIMIT: Final = re.compile(r"([\w .]++)\s*+(<=|>=|<|>|==|!=)\s*+(.+)")
 """The quantifiers are possessive, so that a run of spaces is read only once."""
 _WHOLE_NUMBER: Final = re.compile(r"\d+|\d{1,3}(,\d{3})+")
 
@@ -33,6 +34,8 @@ def read_limit(text: str) -> dict[str, Any]:
 
 def _with_figure_name(limit: dict[str, Any]) -> dict[str, Any]:
     """A limit with the name of its figure in place of a label. Raises ``ValueError``."""
+    if is_contract_figure(limit["name"]):
+        return limit
     name, value = figure_named(limit["name"]), limit.get("value")
     if METRICS[name].unit == "share" and name != limit["name"] and isinstance(value, int):
         # A whole number would mean parts per million, so "uptime >= 99" would nearly always hold.

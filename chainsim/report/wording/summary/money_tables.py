@@ -61,6 +61,12 @@ def event_table(summary: RunSummary, names: Names) -> Table:
     return Table(title, (">when", "event", "details"), event_rows(summary, names))
 
 
+def contract_table(summary: RunSummary) -> Table:
+    """Lists the contracts' figures with their values at the end."""
+    rows = [(name, str(figure)) for name, figure in (summary.contract_figures or {}).items()]
+    return Table("Figures of the contracts", ("figure", ">at the end"), rows)
+
+
 def auction_table(summary: RunSummary) -> Table:
     """Lists the auctions, one per row. Empty if they are so few that the summary shows their
     bids."""

@@ -15,6 +15,7 @@ This module, ``validator_rows`` and ``settings_rows`` make rows with these label
 - ``finality``: The times to finality.
 - ``settled``, ``delayed``, ``late``, ``failed``, ``open``: The value of the settlements with each
   outcome.
+- ``CONTRACT``: Under each contract's name, its figures at the end; ``-`` if one has no value.
 - ``cause``: Why settlements failed or were late.
 - ``escaped``, ``extra``: What settled only because of the faults: despite an order, or in all.
 - ``stranded``: The customers' holdings at an exchange whose licence is suspended or revoked.
@@ -158,6 +159,7 @@ def figures(
     yield Row("blocks", blocks_text(summary), Topic.PERFORMANCE)
     yield Row("finality", finality_text(summary), Topic.PERFORMANCE)
     yield Row("settled", settlement_counts_text(summary))
+    yield from _contract_rows(summary)
     for clause in shortfall_clauses(summary.shortfalls, summary.clock, "shortfall" in reported):
         yield Row("shortfall", with_branch_prefix(summary, clause), Topic.WARNING, "warning")
     yield from _loss_rows(summary)
@@ -200,6 +202,16 @@ def figures(
     yield from (Row("credit", text) for text in credit_wording.totals(summary.money))
     yield Row("refused", refusal_counts_text(summary), Topic.ROUTINE)
     yield from (Row("note", text) for text in (*losses(summary), *remarks(summary)))
+
+
+def _contract_rows(summary: RunSummary) -> Iterator[Row]:
+    """Yields a row for each contract that has figures, with their values at the end."""
+    texts: dict[str, list[str]] = {}
+    for name, figure in (summary.contract_figures or {}).items():
+        contract, _, method = name.partition(".")
+        texts.setdefault(contract, []).append(f"{method} {figure}")
+    for contract, parts in texts.items():
+        yield Row(contract, with_branch_prefix(summary, GAP.join(parts)))
 
 
 def load_rows(summary: RunSummary) -> Iterator[Row]:

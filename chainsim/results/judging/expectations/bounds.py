@@ -21,6 +21,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.checks.contract_figure import ContractFigure
 from chainsim.results.judging.expectations.coverage import asset_scope, harm_left_out, of_figure
 from chainsim.results.judging.expectations.facts import Facts, line
 from chainsim.results.values.measured import Measured
@@ -48,6 +49,7 @@ from scenarios.tables.metrics import (
 )
 from scenarios.values.money import parse_amount
 from scenarios.values.units import show_duration
+from scenarios.verbs.names import Names
 
 _MISSES: Final[dict[Unit, tuple[str, str]]] = {
     "count": ("few", "many"),
@@ -104,6 +106,11 @@ def finality_p99(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """Yields a verdict for each ``[[expect.metric]]`` table of the scenario."""
     for metric in scenario.expect.metric:
+        if metric.is_of_contract:
+            assert facts.names is not None, "a run with contracts has a ledger"
+            verdict = contract_limit_line(metric, facts.contract_figures, facts.names())
+            yield facts.unless_early(replace(verdict, covered="the state after the last block"))
+            continue
         figure, bound = _figure_and_bound(metric, scenario, facts.figures, facts.money)
         if figure and figure.asset:
             covered = asset_scope(figure.asset, facts)
@@ -143,6 +150,18 @@ def limit_line(
     elif not ok and peak_abroad and metric.name == SHARE_ABROAD:
         words += f" ({peak_abroad.token} at {clock_of(scenario).at(peak_abroad.at_us)})"
     wanted, readable = f"{metric.op} {metric.value}", Shown(metric_wanted(metric), words)
+    return line(f"metric {metric.name}", ok, wanted, got, "", readable)
+
+
+def contract_limit_line(
+    metric: ExpectMetric, figures: Mapping[str, ContractFigure], names: Names
+) -> ExpectationLine:
+    """Like ``limit_line``, for a limit on a contract's figure."""
+    from scenarios.plan.contract_limits import read_bound
+
+    figure = figures.get(metric.name, ContractFigure())
+    ok, got = figure.compare(metric.op, read_bound(metric.value, names))
+    wanted, readable = f"{metric.op} {metric.value}", Shown(metric_wanted(metric), got)
     return line(f"metric {metric.name}", ok, wanted, got, "", readable)
 
 
@@ -192,7 +211,8 @@ def _figure_and_bound(
 
 def metric_wanted(metric: ExpectMetric) -> str:
     """The bound on a metric, for people: ``>= 10,000`` or ``< 2s``."""
-    if METRICS[metric.name].unit == "share" and isinstance(metric.value, int):
+    is_share = not metric.is_of_contract and METRICS[metric.name].unit == "share"
+    if is_share and isinstance(metric.value, int):
         return f"{metric.op} {_exact_percent(metric.value)}"
     return f"{metric.op} {metric.value:{',' if isinstance(metric.value, int) else ''}}"
 

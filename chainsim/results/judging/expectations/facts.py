@@ -14,6 +14,7 @@ from typing import Final
 import msgspec
 
 from chainsim.checks.base import CheckResult
+from chainsim.checks.contract_figure import ContractFigure
 from chainsim.results.figures.downtime.yearly import Downtime
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.judging.outcome import SAFETY_KINDS
@@ -44,6 +45,7 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     checks: tuple[CheckResult, ...]
     figures: Mapping[str, Measured]
+    contract_figures: Mapping[str, ContractFigure] = {}
     culprits: Sequence[str] = ()
     fork: Fork | None = None
     receipts: Iterable[Receipt]

@@ -203,6 +203,8 @@ def without_totals(expect: Expect) -> Expect:
 
 
 def _is_total(limit: ExpectMetric) -> bool:
+    if limit.is_of_contract:  # Nothing tells whether such a figure grows with the load's length.
+        return True
     return METRICS[limit.name].unit in ("count", "money") or limit.name == "virtual_time"
 
 

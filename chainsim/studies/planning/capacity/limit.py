@@ -2,8 +2,14 @@
 
 import msgspec
 
+from chainsim.checks.contract_figure import ContractFigure
 from chainsim.studies.planning.variation import RunRow
+from scenarios.loading.cross_field_rules.expect import limit_problems
 from scenarios.loading.stage2_convert.limits import read_limit
+from scenarios.market.genesis import cheap_genesis
+from scenarios.plan.context import planned_names
+from scenarios.schema import Scenario
+from scenarios.tables.contract_bound import ContractBound
 from scenarios.tables.expect_spec import ExpectMetric
 from scenarios.tables.metric_text import parse_limit_value, show_figure_value
 from scenarios.tables.metrics import METRICS
@@ -19,8 +25,17 @@ class Limit(msgspec.Struct, frozen=True):
     """Further limits that a run must meet too."""
 
     def __str__(self) -> str:
-        own = f"{self.metric} {self.sign} {show_figure_value(self.metric, self.bound)}"
+        own = f"{self.metric} {self.sign} {self.bound_text}"
         return " and ".join((*map(str, self.others), own))
+
+    @property
+    def bound_text(self) -> str:
+        return show_figure_value(self.metric, self.bound)
+
+    def is_met(self, row: RunRow) -> bool:
+        """Whether a run meets this limit, whatever the ``others`` say."""
+        figure = row.figure(self.metric)
+        return figure is not None and figure.meets(self.sign, self.bound)
 
     @property
     def figures(self) -> tuple[str, ...]:
@@ -37,9 +52,7 @@ class Limit(msgspec.Struct, frozen=True):
         """The limit that a run misses, or whose metric it lacks; None if there is none. Limits on
         running totals don't apply to a load that a search has lengthened."""
         for limit in (self, *self.others):
-            figure = row.figure(limit.metric)
-            is_met = figure is not None and figure.meets(limit.sign, limit.bound)
-            if not (is_met or (is_lengthened and limit.is_cumulative)):
+            if not (limit.is_met(row) or (is_lengthened and limit.is_cumulative)):
                 return limit
         return None
 
@@ -50,14 +63,54 @@ class Limit(msgspec.Struct, frozen=True):
         )
 
 
-def parse_limit(text: str, *others: str) -> Limit:
-    """Parses a limit such as ``finality_p99 <= 1s``, and any ``others`` that must hold with it.
-    Raises ``ValueError``."""
+class ContractLimit(Limit, frozen=True, kw_only=True):
+    """A limit on a contract's figure. It has ``readings`` in place of the integer ``bound``."""
+
+    written: str
+    readings: ContractBound
+
+    @property
+    def bound_text(self) -> str:
+        return self.written
+
+    @property
+    def is_cumulative(self) -> bool:
+        """Any figure of a contract may be a running total."""
+        return any(self.readings.amounts)
+
+    def is_met(self, row: RunRow) -> bool:
+        return self.compare(row)[0]
+
+    def compare(self, row: RunRow) -> tuple[bool, str]:
+        """Whether a run meets this limit, and what was measured, in words."""
+        figure = row.contract_figures.get(self.metric, ContractFigure())
+        return figure.compare(self.sign, self.readings)
+
+
+def parse_limit(text: str, *others: str, scenario: Scenario | None = None) -> Limit:
+    """Parses a limit such as ``finality_p99 <= 1s``, and any ``others`` that must hold with it. One
+    on a contract's figure needs the ``scenario``. Raises ``ValueError``."""
     limit = ExpectMetric(**read_limit(text))
+    further = tuple(parse_limit(other, scenario=scenario) for other in others)
+    if limit.is_of_contract:
+        assert scenario is not None
+        return _contract_limit(limit, further, scenario)
     metric, name = METRICS[limit.name], limit.name
     if metric.unit == "money":
         raise ValueError(f"{name} is an amount, which grows with the load; try mean_delay")
     bound = parse_limit_value(name, limit.value)
     if bound is None:
         raise ValueError(f'{name}: expected {metric.value}, got "{limit.value}"')
-    return Limit(name, limit.op, bound, tuple(map(parse_limit, others)))
+    return Limit(name, limit.op, bound, further)
+
+
+def _contract_limit(limit: ExpectMetric, others: tuple[Limit, ...], scenario: Scenario) -> Limit:
+    from scenarios.plan.contract_limits import read_bound
+
+    genesis = cheap_genesis(scenario)
+    if problem := next(limit_problems("", limit, scenario, genesis), None):
+        raise ValueError(problem.message)
+    readings = read_bound(limit.value, planned_names(scenario, genesis))
+    return ContractLimit(
+        limit.name, limit.op, 0, others, written=str(limit.value), readings=readings
+    )
