@@ -38,11 +38,12 @@ class ArrangingLeader(Byzantine):
         self._users.ledger = validator.ledger
         pool: Mempool = validator.mempool
         # The attack is in the pool only during an event, so nothing of it outlasts the fault.
-        pool.arrangers.insert(0, self._arrange)
+        of_outer_faults = pool.arrangers
+        pool.arrangers = (self._arrange, *of_outer_faults)
         try:
             return super().handle(event)
         finally:
-            del pool.arrangers[0]
+            pool.arrangers = of_outer_faults
             # Released any earlier, they would keep a replica proposing for ever within this event.
             pool.release(self._postponed.values())
             self._postponed.clear()
