@@ -64,7 +64,7 @@ def event_table(summary: RunSummary, names: Names) -> Table:
 def contract_table(summary: RunSummary) -> Table:
     """Lists the contracts' figures with their values at the end."""
     rows = [(name, str(figure)) for name, figure in (summary.contract_figures or {}).items()]
-    return Table("Figures of the contracts", ("figure", ">at the end"), rows)
+    return Table("At the end", ("figure", ">value"), rows)
 
 
 def auction_table(summary: RunSummary) -> Table:
