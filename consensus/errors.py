@@ -18,4 +18,8 @@ class IncomparableClaims(ConsensusError):
 
 
 class ReturnedValue(TypeError):
-    """A method of a user's check or attack returned or yielded a value, which has no effect."""
+    """A method of a user's check, attack or contract returned or yielded an unusable value."""
+
+
+class Nondeterminism(Exception):
+    """The result of a user's contract depends on more than the call and the ledger."""

@@ -27,6 +27,7 @@ _RECOVERY_TIMEOUTS: Final = 30
 LONG_RUN_US: Final = HOUR_US
 """The time after which a run is long, and the simulator may estimate its idle time."""
 
+SIMULATED_CONTRACTS: Final = "real nodes run no contracts; only a simulation does"
 SIMULATED_QUORUM: Final = "consensus.quorum is only for simulations; remove it to run real nodes"
 
 

@@ -139,14 +139,19 @@ def _run(
 
 
 @with_keyword_hints
-def open_run(run: str | os.PathLike[str] = run_folder.LAST) -> Run:
+def open_run(run: str | os.PathLike[str] = run_folder.LAST, *, trusted_code: str = "") -> Run:
     """Returns a stored ``Run`` without running anything. ``run`` is its folder, a prefix of its
-    name in ``runs/``, or ``@last``."""
+    name in ``runs/``, or ``@last``. ``trusted_code`` is ``--exec``: the ``module:Class`` of its
+    contracts, with commas, which ``chain.verify`` and ``chain.at`` need."""
+    from chainsim.api.stored_contracts import load_trusted_contracts
     from chainsim.report.replay.observed import read_summary
 
     folder = run_folder.find(
         run if isinstance(run, str) else run_folder.as_path_argument(Path(run))
     )
+    if trusted_code:
+        with without_users_code(trusted_code.split(",")):
+            load_trusted_contracts(folder)
     with without_users_code():
         summary = msgspec.structs.replace(read_summary(folder), run_dir=folder.as_posix())
         return Run(loading.load_recorded(folder), summary, folder)

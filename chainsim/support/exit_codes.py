@@ -30,9 +30,9 @@ class ExitCode(IntEnum):
     DIVERGED = 5
     """A replay differs from its recording."""
     INTERNAL = 70
-    """A bug in chainsim or in a user's protocol, behaviour or check, which leaves a traceback file;
-    a full disk, except for reports, exports and deployed networks; or a search such as ``explore``
-    that lost its worker processes or its cluster's scheduler."""
+    """A bug in chainsim or in a user's protocol, behaviour, contract or check, which leaves a
+    traceback file; a full disk, except for reports, exports and deployed networks; or a search such
+    as ``explore`` that lost its worker processes or its cluster's scheduler."""
     INTERRUPTED = 130
     """Ctrl-C, or quitting the dashboard before the run's end. What was done so far is kept, but a
     run that had not begun leaves no folder."""

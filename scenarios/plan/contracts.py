@@ -6,6 +6,7 @@ the file, and the ledger gets only exact values.
 """
 
 import datetime
+import inspect
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from decimal import Decimal
@@ -93,6 +94,7 @@ def contract_class(code: str) -> type[Contract]:
     for role in ("call", "invariant", "figure"):
         if taken := [name for name in marked_methods(kind, role) if hasattr(Contract, name)]:
             raise VerbError("code", f"the {role} {taken[0]} hides self.{taken[0]}; rename it")
+    _check_signatures(kind, code)
     try:
         setting_types(kind)
         for method in marked_methods(kind, "call"):
@@ -100,6 +102,22 @@ def contract_class(code: str) -> type[Contract]:
     except (NameError, TypeError) as error:
         raise VerbError("code", f"can't read the annotations of {code}: {error}") from None
     return kind
+
+
+def _check_signatures(kind: type[Contract], code: str) -> None:
+    """Raise ``VerbError`` for a method whose call would fail, or return, before its first line."""
+    asked = (*marked_methods(kind, "invariant"), *marked_methods(kind, "figure"))
+    parameters = dict.fromkeys(asked, "self") | {"on_hold_ended": "self, hold, amount"}
+    for name in (*marked_methods(kind, "call"), *parameters):
+        method = getattr(kind, name)
+        is_deferred = inspect.isgeneratorfunction(method) or inspect.iscoroutinefunction(method)
+        if is_deferred or not inspect.isfunction(method):
+            raise VerbError("code", f"{name} of {code} must be a method without yield or async")
+        if name in parameters:
+            try:
+                inspect.signature(method).bind(*parameters[name].split())
+            except TypeError:
+                raise VerbError("code", f"{code} must define {name}({parameters[name]})") from None
 
 
 class CallReader:

@@ -8,11 +8,12 @@ from msgspec.structs import replace
 
 from consensus.declaring.lookup import call_users_code, import_named, is_withheld
 from consensus.errors import ConfigurationError
+from nodes.ledger.transactions import ContractCall
 from scenarios.errors import ScenarioError
 from scenarios.support.rng import python_random
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import travel_hash
-from scenarios.verbs.spec import VerbError
+from scenarios.verbs.spec import ANY_CODE, Verb, VerbError
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
 
@@ -31,6 +32,18 @@ class Calls(Steady, frozen=True, kw_only=True, tag="calls"):
     def submissions(self, context: Context) -> Iterator[Submission]:
         if is_withheld(self.flow):  # A stored run is read, and has its transactions already.
             return
+        for at_us, party, _, body in self._drawn(context):
+            yield replace(Submission.of(at_us, party, body), may_be_refused=True)
+
+    def as_verbs(self, context: Context) -> Iterator[Verb]:
+        """Yield the same calls as single steps, which shrinking can remove one by one."""
+        for at_us, party, text, _ in self._drawn(context):
+            yield Verb(
+                at=at_us, call=text, by=party, travel_data=party, expect_code=ANY_CODE, wait=False
+            )
+
+    def _drawn(self, context: Context) -> Iterator[tuple[int, str, str, ContractCall]]:
+        """Yield the time, the party, the text and the transaction of each call."""
         names = Names(context.genesis)
         flow = self._started_flow(context)
         for number, at_us in enumerate(self.arrival_times(context), 1):
@@ -40,7 +53,7 @@ class Calls(Steady, frozen=True, kw_only=True, tag="calls"):
                 body = replace(context.read_call(text, names), travel_hash=travel_hash(party))
             except VerbError as error:
                 raise VerbError("flow", f"call {number:,} of {self.flow}: {error}") from None
-            yield replace(Submission.of(at_us, party, body), may_be_refused=True)
+            yield at_us, party, text, body
 
     def _started_flow(self, context: Context) -> Iterator[object]:
         if ":" not in self.flow:

@@ -72,7 +72,7 @@ class FigureSamples:
                     figures[name] = _typed(value, mark.unit, ctx)
                     self._require_same_unit(name, figures[name])
                 except ValueError as error:
-                    raise _bug(program, method, f"returned {value!r}; {error}") from None
+                    raise program.wrong_result(method, value, str(error)) from None
         return self._block_us, figures
 
     def _require_same_unit(self, name: str, figure: ContractFigure) -> None:
@@ -81,10 +81,6 @@ class FigureSamples:
             first = self._units.setdefault(name, figure)
             if first.full_unit != figure.full_unit:
                 raise ValueError(f"a figure must keep its unit, and it was {first} before")
-
-
-def _bug(program: ContractProgram, method: str, problem: str) -> Exception:
-    return TypeError(f"the figure {program.id}.{method} {problem}")
 
 
 def _typed(value: object, unit: str, ctx: TxContext) -> ContractFigure:

@@ -3,6 +3,10 @@
 The replay uses a separate ledger that shares no state with the run (ledger invariant 11).
 """
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, ClassVar
+
 from chainsim.checks.base import Text
 from chainsim.checks.context import CheckContext
 from chainsim.checks.results import ChainProperty
@@ -12,9 +16,15 @@ from nodes.block import Block
 from nodes.ledger.execution import Ledger
 from nodes.ledger.values.receipts import BlockOutcome
 
+if TYPE_CHECKING:
+    from chainsim.checks.safety.determinism import Determinism
+
 
 class Reexecution(ChainProperty):
     """Base class of checks that execute the run's chain on a ledger of their own."""
+
+    resets_variables: ClassVar[bool] = False
+    """Whether contracts meet their global and class variables as if the process had restarted."""
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
@@ -24,6 +34,11 @@ class Reexecution(ChainProperty):
         )
         self._time_us = 0
         self._waiting: dict[int, tuple[Executed, Block]] = {}
+        self._determinism: Determinism | None = None
+        if genesis is not None and genesis.contracts:
+            from chainsim.checks.safety import determinism
+
+            self._determinism = determinism.Determinism(context, resets=self.resets_variables)
 
     def on_block(self, record: Executed, block: Block) -> None:
         """Replay blocks in height order, buffering any that are reported early."""
@@ -32,7 +47,10 @@ class Reexecution(ChainProperty):
         while ledger is not None and ledger.height + 1 in self._waiting:
             record, block = self._waiting.pop(ledger.height + 1)
             self.before_block(record)
-            outcome = ledger.execute_block(record.sequence, self._time_us, block.batch)
+            if self._determinism is None:
+                outcome = ledger.execute_block(record.sequence, self._time_us, block.batch)
+            else:
+                outcome = self._determinism.execute(ledger, self._time_us, block)
             self._time_us = outcome.time_us
             self.after_block(ledger, record, block, self._difference(outcome, block))
 
@@ -45,6 +63,10 @@ class Reexecution(ChainProperty):
         """Judge a block that ``ledger`` has just executed. ``difference`` says how the outcome
         differs from that of the validators, if it does."""
         raise NotImplementedError
+
+    def forget(self, last: int) -> None:
+        if self._determinism is not None:
+            self._determinism.forget(last)
 
     def _difference(self, outcome: BlockOutcome, block: Block) -> Text | None:
         if difference := receipt_difference(outcome, block, self.shown):

@@ -1,8 +1,8 @@
 """Supports a user's own code in a command: its import path, and messages for its exceptions.
 
-A scenario can name the user's own Python code: a consensus protocol, a Byzantine behaviour, or a
-check of the run. When a command ends in an exception, this module works out whether that code is to
-blame. The context variables below hold the state of the current command.
+A scenario can name the user's own Python code: a consensus protocol, a Byzantine behaviour, a
+contract or a check. When a command ends in an exception, this module works out whether that code is
+to blame. The context variables below hold the state of the current command.
 """
 
 from __future__ import annotations
@@ -50,6 +50,7 @@ def trust(code: str | None) -> None:
     names = (code or "").split(",")
     if all(re.fullmatch(r"[\w.]+:[\w.]+", name) for name in names):
         allow_users_code(names)
+        allow_local_imports()
     else:
         COMMAND.set(code)
 
@@ -77,9 +78,9 @@ def user_code_error_message(error: Exception) -> str:
     from chainsim.runs.users_code.users_errors import error_origin
     from chainsim.users_protocols.external import ChildFailure
     from consensus.declaring.external import command_of
-    from consensus.errors import IncomparableClaims, ReturnedValue
+    from consensus.errors import IncomparableClaims, Nondeterminism, ReturnedValue
 
-    if isinstance(error, ChildFailure | IncomparableClaims | ReturnedValue):
+    if isinstance(error, ChildFailure | IncomparableClaims | Nondeterminism | ReturnedValue):
         return str(error)
     # An external protocol runs in another process, so it can't be in the traceback.
     code = {name: kind for name, kind in LOADED.get({}).items() if command_of(name) is None}

@@ -169,6 +169,17 @@ def open_recorded_scenario(folder: Path) -> Iterator[tuple[Scenario, str]]:
         yield scenario, "; ".join(map(str, lost))
 
 
+def load_trusted_contracts(folder: Path) -> None:
+    """Loads those contracts of a stored run that ``--exec`` names, to execute its blocks."""
+    from chainsim.api import stored_contracts
+
+    loaded = stored_contracts.load_trusted_contracts(folder)
+    own_protocol.LOADED.set({code.name: code.kind for code in loaded})
+    for code in loaded:
+        if code.state == "changed":
+            _warn_once(f"warning: {code}, so its blocks may give other results")
+
+
 def _adopt_hash_seed(file: Path, *, replaces_fixed: bool) -> None:
     """Starts the command again under a scenario's hash seed, which Python reads only at its start.
 

@@ -81,8 +81,10 @@ def _verify_chain(folder: Path, genesis: Path | None, *, as_json: bool) -> int:
 
     from chainsim.api.chains import read_genesis, verify_folder
     from chainsim.chain.later_genesis import hint_for_files
+    from chainsim.cli.common.scenario_argument import load_trusted_contracts
 
     with options.refuse_file_errors():
+        load_trusted_contracts(folder)
         trusted = None if genesis is None else read_genesis(genesis)
         result = verify_folder(folder, trusted, output.verification_progress())
     if genesis and trusted and result.problem and result.chain not in ("", trusted.hash.hex()):

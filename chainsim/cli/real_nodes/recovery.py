@@ -12,6 +12,7 @@ from typing import Final
 from chainsim.cli.common import output
 from chainsim.cli.common.scenario_argument import load_recorded
 from chainsim.processes.deployed.folder import address
+from chainsim.processes.local.feasibility import refuse_contracts
 from chainsim.processes.recovery import definition, move
 from chainsim.processes.recovery.definition import (
     MEMBER,
@@ -41,6 +42,7 @@ def recover(paths: Sequence[Path], out: Path, hosts: Sequence[str], port: int) -
         run = run_folder.find(str(first))
         scenario = load_recorded(run, to_run=True)
         require_internal(scenario.consensus.protocol, "deploy")
+        refuse_contracts(scenario)
         _print_successor(rehearse(scenario, run, out, hosts, port))
         if scenario.expect.checks:
             output.note(WITHOUT_CHECKS)

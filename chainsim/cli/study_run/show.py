@@ -6,7 +6,7 @@ from pathlib import Path
 import rich_click as click
 
 from chainsim.cli.common import options, output, own_protocol
-from chainsim.cli.common.scenario_argument import complete, load
+from chainsim.cli.common.scenario_argument import complete, load, load_trusted_contracts
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from scenarios.support import shell
@@ -137,6 +137,8 @@ def _browse(
             with options.refuse_file_errors():
                 chain = stack.enter_context(chain_of_validator(folder))
         else:
+            if at is not None or proof is not None:  # These execute blocks.
+                load_trusted_contracts(folder)
             chain = chain_of_run(folder)
         stack.enter_context(gc_disabled())  # the rows of a long chain all stay in use
         value = (chain if at is None else chain.at(at)).find(what)

@@ -104,9 +104,9 @@ def step_lines(scenario: Scenario) -> list[str]:
         for verb in workload.steps
     ]
     for verb in verbs[: MAX_LINES - len(lines)]:
-        lines.append(
-            f"{'next' if verb.at is None else show_duration(verb.at):>{time_width}}  {verb}"
-        )
+        time = "next" if verb.at is None else show_duration(verb.at)
+        caller = f" by {verb.by}" if verb.call else ""
+        lines.append(f"{time:>{time_width}}  {verb}{caller}")
     return lines + _omitted_line(len(steps) + len(verbs))
 
 

@@ -24,6 +24,7 @@ from scenarios.derived_facts import conduct, protocol_declaration
 from scenarios.faults import Fault
 from scenarios.loading.stage3_check.implied import with_workloads
 from scenarios.market.genesis import has_assets, make_genesis
+from scenarios.plan.context import context_of
 from scenarios.plan.submissions import plan_of, workload_submissions
 from scenarios.schema import ClientSettings, Consensus, ConsensusLimits, Disk, Scenario
 from scenarios.support.keys import Keys
@@ -31,6 +32,7 @@ from scenarios.tables.configure_spec import Configure
 from scenarios.tables.qbft_spec import Qbft
 from scenarios.values.units import HOUR_US
 from scenarios.workload.base import Workload
+from scenarios.workload.calls import Calls
 from scenarios.workload.log import Log
 from scenarios.workload.market import Market
 from scenarios.workload.requests import Requests
@@ -53,8 +55,8 @@ ROUND_US: Final = 10_000
 
 
 def spelt_out(scenario: Scenario) -> Scenario:
-    """Replace every ``transfers`` and ``market`` workload by a script of its single transactions;
-    the run stays the same."""
+    """Replace every ``transfers`` and ``market`` workload by a script of its single transactions,
+    and every workload ``calls`` by its single calls; the run stays the same."""
     keys = Keys(scenario.seed, scenario.consensus.signatures)
     genesis = make_genesis(scenario, keys)
     workloads = list(scenario.workload)
@@ -62,6 +64,9 @@ def spelt_out(scenario: Scenario) -> Scenario:
         if isinstance(workload, Transfers | Market):
             planned = workload_submissions(scenario, genesis, keys, index)
             workloads[index] = Script(steps=tuple(step_of(item, keys) for item in planned))
+        elif isinstance(workload, Calls):
+            context = context_of(scenario, genesis, keys, index)
+            workloads[index] = Verbs(steps=tuple(workload.as_verbs(context)))
     return with_workloads(scenario, workloads)
 
 

@@ -182,7 +182,7 @@ class _Run:
         )
         names = (*CHECKS, Replayed.name) if self._snapshot_ppm else CHECKS
         if genesis.contracts:
-            names = (*names, *CONTRACTS)
+            names = (*names, Replayed.name, *CONTRACTS)
         self.suite: Final = CheckSuite(context, (*names, *(scenario.expect.checks or ())))
         Register(self.suite)  # feeds the check ``obligations``
         self.coverage: Final = Transactions()

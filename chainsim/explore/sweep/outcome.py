@@ -50,7 +50,7 @@ from chainsim.users_protocols.external.session import Session
 from chainsim.users_protocols.protocol_run.kernel import Kernel
 from chainsim.users_protocols.protocol_run.run import Finished, run_steps
 from consensus.declaring.lookup import declaration_of
-from consensus.errors import ReturnedValue
+from consensus.errors import Nondeterminism, ReturnedValue
 from scenarios.derived_facts import has_specification
 from scenarios.loader import resolved_toml
 from scenarios.market.genesis import has_assets
@@ -391,12 +391,22 @@ def broken(error: Exception, scenario: Scenario) -> Found:
         return msgspec.structs.replace(found, needs_hash_seed=error.needs_hash_seed)
     if isinstance(error, ForeignDigest | ReturnedValue):
         return Found(BROKEN, "error", str(error), category="interface")
+    if isinstance(error, Nondeterminism):
+        return Found(BROKEN, "error", str(error)[:DETAIL], category="nondeterminism")
+    # Unlike a protocol, a contract is not the evident subject of a sweep.
+    origin, blame = error_origin(error, users_code(scenario)), ""
+    if origin and origin.culprit.startswith("contract "):
+        blame = f"The {origin.culprit} raised "
     if isinstance(error, EndlessLoop):
         # An error with a cause doesn't name its source line itself, so add that.
-        detail = f"{_error_location(error, scenario)}: {error}" if error.__cause__ else str(error)
-        return Found(BROKEN, "error", detail[:DETAIL], category=ENDLESS)
+        detail = (
+            f"{_error_location(error, scenario)}: {error}"
+            if error.__cause__ or blame
+            else str(error)
+        )
+        return Found(BROKEN, "error", (blame + detail)[:DETAIL], category=ENDLESS)
     place = _error_location(error, scenario)
-    return Found(BROKEN, "error", f"{place}: {error}"[:DETAIL], category=place)
+    return Found(BROKEN, "error", f"{blame}{place}: {error}"[:DETAIL], category=place)
 
 
 def unexpected_violations(

@@ -14,7 +14,7 @@ from typing import Final
 import msgspec
 
 from chainsim.support.exit_codes import Refused
-from scenarios.derived_facts import own_values, real_node_quorum_error
+from scenarios.derived_facts import SIMULATED_CONTRACTS, own_values, real_node_quorum_error
 from scenarios.faults import Fault
 from scenarios.loading.cross_field_rules.fault_budget import is_planned_clock_fault
 from scenarios.places.sites import site_obstacle
@@ -47,7 +47,7 @@ def refuse_contracts(scenario: Scenario) -> None:
     """Raises ``Impossible`` if the scenario has contracts, which real nodes don't run."""
     if scenario.contracts:
         names = ", ".join(f"contracts.{id_}" for id_ in scenario.contracts)
-        raise Impossible(f"{names}: real nodes run no contracts; only a simulation does")
+        raise Impossible(f"{names}: {SIMULATED_CONTRACTS}")
 
 
 def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:

@@ -51,14 +51,15 @@ def compare_code(scenario: Scenario, recorded: Mapping[str, str]) -> tuple[Compa
     """Import the user's classes, and compare them with the ``recorded`` fingerprints."""
     kinds = users_code(scenario)
     return tuple(
-        ComparedCode(name, kinds[name], _code_state(recorded.get(name) or UNKNOWN, digest))
+        ComparedCode(name, kinds[name], code_state(recorded.get(name), digest))
         for name, digest in code_fingerprints(scenario).items()
     )
 
 
-def _code_state(recorded: str, now: str) -> CodeState:
+def code_state(recorded: str | None, now: str) -> CodeState:
+    """How a class whose fingerprint is ``now`` relates to its ``recorded`` one, if there is one."""
     if not now:
         return "missing"
-    if UNKNOWN in (recorded, now):
+    if not recorded or UNKNOWN in (recorded, now):
         return "unknown"
     return "same" if recorded == now else "changed"

@@ -1,4 +1,4 @@
-"""Finds the line of a user's protocol, behaviour or check at which an exception arose.
+"""Finds the line of a user's protocol, behaviour, contract or check at which an exception arose.
 
 The error message can then point into the user's code, instead of into chainsim. ``UsersCode`` maps
 the name of each such class (``module:Class``) to its kind, such as "check".
@@ -45,7 +45,7 @@ def origin_in(frames: Iterable[tuple[FrameType, int]], code: UsersCode) -> Origi
         # may define several of the classes, or only a base class of the running one.
         owner = type(frame.f_locals.get("self"))
         owners_name = f"{owner.__module__}:{owner.__qualname__}"
-        if owners_name in code and module.partition(".")[0] not in PACKAGES:
+        if owners_name in code and not _is_chainsims(module):
             running = owners_name
         elif not candidates:
             continue
@@ -63,6 +63,11 @@ def attach_error_origin(scenario: Scenario) -> Iterator[None]:
     except Exception as error:
         make_error_picklable(error, {_ORIGIN: error_origin(error, users_code(scenario))})
         raise
+
+
+def _is_chainsims(module: str) -> bool:
+    """Whether a module is part of chainsim itself. Its examples stand for users' code."""
+    return module.partition(".")[0] in PACKAGES and not module.startswith("chainsim.examples.")
 
 
 def _belongs_to(module: str, name: str) -> bool:

@@ -1,14 +1,16 @@
 """Calls the methods of a user's contract on behalf of the ledger, a check or an attack."""
 
 import inspect
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 from typing import Any, ClassVar, Final, get_origin, get_type_hints
 
 import msgspec
 
 from consensus.declaring.lookup import call_users_code
+from consensus.errors import ReturnedValue
 from nodes.ledger.context import TxContext
+from nodes.ledger.contracts.clocks import forbid_clocks
 from nodes.ledger.contracts.contract import MARK, Contract, Mark
 from nodes.ledger.contracts.holds import Hold
 from nodes.ledger.contracts.money import money_of
@@ -60,6 +62,17 @@ class ContractProgram:
         self.kind: Final = kind
         self.id: Final = id_
         self.settings: Final = settings
+        forbid_clocks(kind)
+
+    @property
+    def code(self) -> str:
+        """The class, as ``module:Class``."""
+        return f"{self.kind.__module__}:{self.kind.__qualname__}"
+
+    def place_of(self, method: str) -> str:
+        """Says for an error in which file and line a method begins."""
+        code = inspect.unwrap(getattr(self.kind, method)).__code__
+        return f"in {method} ({code.co_filename}, line {code.co_firstlineno})"
 
     def instance(self, ctx: TxContext, body: ContractCall | None = None) -> Contract:
         """The contract on the state of ``ctx``, within the call ``body`` if there is one."""
@@ -79,8 +92,12 @@ class ContractProgram:
         """Run a call, and note its result in the receipt."""
         arguments = self.arguments(body)
         method = getattr(self.instance(ctx, body), body.method)
-        if (result := call_users_code(lambda: method(**arguments))) is not None:
+        if (result := call_users_code(lambda: method(**arguments))) is None:
+            return
+        try:
             ctx.note(RESULT, msgspec.json.encode(result, order="deterministic").decode())
+        except TypeError, ValueError, OverflowError, RecursionError:
+            raise self.wrong_result(body.method, result, "expected what a row can hold") from None
 
     def tell_of(self, ctx: TxContext, ended: EndedHold) -> None:
         """Tell the contract that the transaction in ``ctx`` has ended one of its holds."""
@@ -91,6 +108,21 @@ class ContractProgram:
     def ask(self, ctx: TxContext, method: str) -> object:
         """The value of an invariant or a figure on the state of ``ctx``."""
         return self._outside_a_call(getattr(self.instance(ctx), method))
+
+    def holds(self, ctx: TxContext, invariant: str) -> bool:
+        """Whether an invariant is true on the state of ``ctx``."""
+        answer = self.ask(ctx, invariant)
+        # These are true whatever they contain, as when the author has forgotten ``all`` or ``()``.
+        if callable(answer) or (answer and isinstance(answer, Iterator | list)):
+            raise self.wrong_result(invariant, answer, "expected True or False")
+        return bool(answer)
+
+    def wrong_result(self, method: str, result: object, problem: str) -> ReturnedValue:
+        """The error for a method that has returned an unusable value."""
+        return ReturnedValue(
+            f"The contract {self.code} has a bug: {self.id}.{method} returned {result!r:.80}; "
+            f"{problem}\n  {self.place_of(method)}"
+        )
 
     def _outside_a_call(self, method: Callable[..., object], *arguments: object) -> object:
         try:
