@@ -258,7 +258,7 @@ def _keyed_rows(table: SettlementTable) -> Iterator[tuple[Hashable, Row]]:
     faults can change them."""
     seen = Counter[Hashable]()
     for row in table.rows:
-        name = step_key(row.plan.origin) or (row.kind, row.series, row.reference)
+        name: Hashable = step_key(row.plan.origin) or (row.kind, row.series, row.reference)
         if row.is_of_contract:  # One call may both pay an account and open a debt to it.
             name = (name, row.kind, row.asset, row.debtor)
         for account in row.amounts:

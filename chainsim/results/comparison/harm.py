@@ -151,7 +151,7 @@ def business_key(row: Movement, position: int) -> Hashable:
     return (kind, row.series, row.reference) if kind else position
 
 
-def step_key(request: RequestRow | None) -> Hashable:
+def step_key(request: RequestRow | None) -> tuple[int, str, bytes] | None:
     """Identifies a planned step in both runs; None for any other request. Its position would not
     do, since faults can add steps."""
     step = request and request.plan

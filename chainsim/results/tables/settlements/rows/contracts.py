@@ -64,7 +64,7 @@ class ContractRows:
             self.own_legs.extend(legs)
             return []
         if movement.kind == "trade" and legs[1].asset not in books.securities:
-            rows = [self._trade(*legs, at_us)]
+            rows = [self._trade(legs[0], legs[1], at_us)]
         else:  # A row's price is cash, so a trade that is paid in securities is two deliveries.
             rows = [deals.immediate(books, "transfer", leg, at_us) for leg in legs]
         rows = [replace(row, opened_by=request, ending=_SETTLED) for row in rows]

@@ -22,7 +22,7 @@ from chainsim.checks.money.entries import Income, Offer, Trade
 from chainsim.checks.money.obligations import WITHOUT_OBLIGATION, Cash, SettledObligations
 from chainsim.checks.results import transaction_body_of
 from chainsim.checks.suite import CheckSuite
-from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.movement import Leg, Movement
 from chainsim.results.tables.settlements.rows import deals, issuer, offers
 from chainsim.results.tables.settlements.rows.blocking import Blocking
 from chainsim.results.tables.settlements.rows.contracts import ContractRows
@@ -110,7 +110,8 @@ class Register:
     def _follow_contracts(self, receipt: Receipt) -> None:
         """Record what contracts did in a call, or in answer to a seizure or a redemption."""
         own_legs = self.contracts.own_legs
-        known, legs = len(own_legs), []
+        known = len(own_legs)
+        legs: list[Leg] = []
         for row in self.contracts.ended_by(receipt, self._request, self._now_us):
             self._end(row, row.ending or _SETTLED)
             for account in row.amounts:
