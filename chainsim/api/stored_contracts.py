@@ -40,7 +40,7 @@ def load_trusted_contracts(folder: Path) -> list[ComparedCode]:
     except (VerbError, ValueError) as error:
         raise Refused(f"can't load the contracts of {folder}: {error}") from None
     summary = stored_summary(folder)
-    recorded = summary.code if summary else {}
+    recorded = (summary.code or {}) if summary else {}
     return [
         ComparedCode(code, "contract", code_state(recorded.get(code), running_digest(code)))
         for code in trusted

@@ -10,7 +10,6 @@ a harmless one again. So this costs nothing after the first execution.
 import inspect
 import sys
 from collections.abc import Iterator
-from functools import cache
 from types import CodeType, FunctionType
 from typing import Final
 
@@ -24,7 +23,6 @@ _CLOCKS: Final = frozenset(
 """The qualified names of the built-in functions that tell the date or the time of day."""
 
 
-@cache
 def forbid_clocks(kind: type[Contract]) -> None:
     """Make the methods of a contract, and the functions of its module that they name, raise
     ``RuntimeError`` where they would read a clock."""
