@@ -74,8 +74,7 @@ class OrderBook(Contract):
             demand, supply = bid.face, ask.face
             bid = next(bids, None) if demand <= supply else bid
             ask = next(asks, None) if supply <= demand else ask
-        if price:
-            self.match(price)
+        self.match(price)
 
     def on_hold_ended(self, hold: Hold, amount: Money) -> None:
         self.remove(self.orders[hold.number])
@@ -96,6 +95,9 @@ class OrderBook(Contract):
             price, face = batch_price or earlier.price, min(bid.face, ask.face)
             if not ask.price <= price <= bid.price:
                 return
+            if bid.hold.owner == ask.hold.owner:  # A trade with oneself would inflate the volume.
+                self.remove(earlier)
+                continue
             try:
                 self.trade(ask.hold, face, bid.hold, self.cost(face, price))
             except Blocked as blocked:
