@@ -1,7 +1,7 @@
 """``calls``: calls of contracts at a given rate, which a user's generator (a *flow*) supplies."""
 
 import traceback
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import islice
 
 from msgspec.structs import replace
@@ -59,7 +59,8 @@ class Calls(Steady, frozen=True, kw_only=True, tag="calls"):
         if ":" not in self.flow:
             raise VerbError("flow", 'expected a generator function, like "mine:orders"')
         function = import_named(self.flow, "flow")
-        return iter(call_users_code(function, python_random(context.stream("flow"))))
+        calls: Iterable[object] = call_users_code(function, python_random(context.stream("flow")))
+        return iter(calls)
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         if problems := list(self.period_problems(context)):

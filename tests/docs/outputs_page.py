@@ -14,8 +14,8 @@ from scenarios.syntax.descriptions import as_text
 from tests.docs.fields import table
 from tests.docs.listed_values import docstring_below, listing, literal
 
-COMPUTED_LABELS = ("failed", "late", "open")
-"""The labels of rows that come from the headings of the totals, and not from a literal."""
+COMPUTED_LABELS = ("failed", "late", "open", "CONTRACT")
+"""The labels of rows that come from the totals' headings or a contract's name, not a literal."""
 
 
 def _labels(module: ModuleType) -> Iterator[str]:

@@ -10,6 +10,7 @@ from scenarios.verbs.table import VERBS
 
 pytestmark = pytest.mark.slow
 
+FEE = "chainsim.examples.contracts.transfer_fee:TransferFee"
 STEPS = (
     {"issue": "1000 USD BOND", "to": "bank-a"},
     {"issue": "5 oz GOLD", "to": "bank-a"},
@@ -18,6 +19,7 @@ STEPS = (
     {"sell": "1 oz GOLD", "from": "bank-a", "to": "bank-b", "for": "99 USD"},
     {"redeem": "1 oz GOLD", "from": "bank-b"},
     {"redeem": "10 USD", "from": "bank-b"},
+    {"call": "fee.send(amount='5 USD', to='bank-b')", "by": "bank-a"},
     {"freeze": "mallory"},
     {"unfreeze": "mallory"},
     {"fix": "EUR", "per_usd": 2},
@@ -48,6 +50,7 @@ def test_every_verb_sends_the_transactions_that_it_declares() -> None:
     scenario = {"extends": "programme", "schema": 6, "name": "verbs", "steps": steps}
     settings = {"replace": ["workload", "expect"], "consensus": {"signatures": "fast"}}
     settings["genesis"] = {"currencies": ["USD", "EUR"]}
+    settings["contracts"] = {"fee": {"code": FEE, "collector": "bank-b", "minimum": "1 USD"}}
     sent = set()
     for request in chainsim.run(scenario | settings).requests.rows():
         for index, step in enumerate(steps):

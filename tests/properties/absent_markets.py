@@ -75,11 +75,12 @@ def _other_business(draw: Stream) -> list[Business]:
     change = draw.pick(({"request_timeout": "3s"}, {"leaders": ["cb", "bank", "ministry"]}))
     seats.insert(draw.below(3), {"configure": change})
     limit = {"restrict": "LONG", "max_investors": 2}  # which Ida and Joe meet in any order
+    fixing = {"fix": "FAR", "yield": "7%"}
     credential = [{verb: "joe", "as": "accredited"} for verb in ("certify", "decertify")]
     seizure = {"seize": "5 USD", "from": "joe", "to": "bank"}
     return [
         Business(draw.pick((gold, cash)) + reserves, ("vault",)),
-        Business([{"freeze": frozen}, {"unfreeze": frozen}, limit]),
+        Business([{"freeze": frozen}, {"unfreeze": frozen}, limit, fixing]),
         Business(firm, ("regulator", draw.pick(("registrar", "firm")))),
         Business(
             [{"onboard": "saver", "by": "west"}, {"suspend": "idle"}, *credential, seizure],

@@ -23,4 +23,4 @@ def test_the_markets_have_every_verb():
     from scenarios.verbs.table import VERBS  # Releases lack it, and can run the other test.
 
     steps = [step for seed in SEEDS for step in draw_market(seed).scenario["steps"]]
-    assert {key for step in steps for key in step} >= set(VERBS)
+    assert {key for step in steps for key in step} >= set(VERBS) - {"call"}  # no contracts

@@ -23,6 +23,7 @@ def scenario(
     """A scenario whose work takes ``seconds``. It fails if the ledger refuses a
     transaction, so that no row measures refusals by mistake."""
     head = f"""
+schema = 1
 name = "growth"
 duration = "{int(seconds) + 30}s"
 validators = {validators}

@@ -35,6 +35,7 @@ _SIZES: Final[dict[Callable[[int], Files], int]] = {
     workloads.series: 120,
     workloads.trades: 50,
     workloads.market_trades: 50,
+    workloads.calls: 50,
     workloads.commodity: 16,
     workloads.onboarding: 30,
     workloads.evidence: 150,

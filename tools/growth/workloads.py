@@ -13,6 +13,7 @@ from tools.growth.parts import (
     OPEN_DAY,
     PAYMENT,
     RATE,
+    SCENARIO,
     START,
     THEN,
     Files,
@@ -226,6 +227,20 @@ def market_trades(n: int) -> Files:
 def trades(n: int) -> Files:
     """a trade that is proposed, accepted, and settled or cancelled"""
     return scenario(n / 20, OPEN_DAY, _trades(n, cancel_one_in=5))
+
+
+def calls(n: int) -> Files:
+    """a random order in a book, or its cancellation"""
+    flow = steady("calls", n, 20, flow="chainsim.examples.contracts.flows:random_orders")
+    head = f"""
+schema = 6
+name = "growth"
+extends = "order-book"
+replace = ["workload", "faults", "steps", "expect"]
+duration = "{n // 20 + 30}s"
+consensus.signatures = "fast"
+"""
+    return {SCENARIO: head + flow}
 
 
 def commodity(n: int) -> Files:

@@ -21,7 +21,7 @@ from nodes.ledger.values.contract_records import RESULT, EndedHold
 
 
 @cache
-def marked_methods(kind: type[Contract], role: str) -> dict[str, Mark]:
+def marked_methods(kind: type, role: str) -> dict[str, Mark]:
     """A contract's calls, invariants or figures by name, in the order of their definition."""
     names = dict.fromkeys(name for base in reversed(kind.__mro__) for name in vars(base))
     marks = {name: getattr(getattr(kind, name, None), MARK, None) for name in names}
@@ -29,7 +29,7 @@ def marked_methods(kind: type[Contract], role: str) -> dict[str, Mark]:
 
 
 @cache
-def setting_types(kind: type[Contract]) -> dict[str, Any]:
+def setting_types(kind: type) -> dict[str, Any]:
     """The type of each setting of a contract."""
     return {
         name: hint
@@ -42,7 +42,7 @@ def setting_types(kind: type[Contract]) -> dict[str, Any]:
 
 
 @cache
-def arguments_type(kind: type[Contract], method: str) -> type[msgspec.Struct]:
+def arguments_type(kind: type, method: str) -> type[msgspec.Struct]:
     """A struct with the parameters of a call as its fields."""
     function = getattr(kind, method)
     hints = get_type_hints(function)

@@ -67,14 +67,16 @@ def paths(type_, path=""):
 
 @pytest.mark.parametrize("kind", tx.BODIES)
 def test_every_field_of_every_transaction_gets_several_values(kind):
-    (_, body, _), fields = SAMPLES[kind][0](Desk()), Fields(Stream(1, kind), [], [5])
+    fields = Fields(Stream(1, kind), [], [5])
     wanted = set(paths(inspect.type_info(tx.BODIES[kind])))
     first = {}
-    for _ in range(60 * len(wanted) ** 2 // 8 + 40):
-        body = fields.varied(body)
-        wanted -= {path for path, value in leaves(body) if first.setdefault(path, value) != value}
-        if not wanted:
-            return
+    for make in SAMPLES[kind]:  # Fields that exclude each other have a sample each.
+        _, body, _ = make(Desk())
+        for _ in range(60 * len(wanted) ** 2 // 8 + 40):
+            body = fields.varied(body)
+            wanted -= {path for path, it in leaves(body) if first.setdefault(path, it) != it}
+            if not wanted:
+                return
     pytest.fail(f"no generator varies {sorted(wanted)}")
 
 

@@ -395,6 +395,11 @@ def fix_price(desk: Desk) -> Sample:
     return "sbp", _body("PRICE_FIX", date=AUCTION_DAY, metal="gold", price_e4=GOLD_E4), ()
 
 
+def fix_yield(desk: Desk) -> Sample:
+    desk.open_day()
+    return "sbp", _body("PRICE_FIX", date=AUCTION_DAY, series=BILL, yield_e4=70_000), ()
+
+
 def fix_rate(desk: Desk) -> Sample:
     desk.open_day()
     fields = {"id": "frn", "instrument": "bond", "denomination": 100, "coupon_e4": 70_000}
@@ -501,6 +506,11 @@ def readmit(desk: Desk) -> Sample:
     return "pvara", _body("PARTY_READMIT", party="ali", order="decision 4"), ()
 
 
+def call_contract(desk: Desk) -> Sample:
+    """Unlike the other samples, it succeeds only if the genesis has this contract."""
+    return "sbp", _body("CONTRACT_CALL", contract="till", method="open"), ()
+
+
 SAMPLES: dict[str, tuple[Callable[[Desk], Sample], ...]] = {
     "PARTY_REGISTER": (register_vasp, register_investor),
     "KEY_ROTATE": (rotate_key,),
@@ -553,7 +563,7 @@ SAMPLES: dict[str, tuple[Callable[[Desk], Sample], ...]] = {
     "RATE_FIX": (fix_rate,),
     "TAX_RATE_SET": (set_tax_rate,),
     "SERIES_RESTRICT": (restrict_series,),
-    "PRICE_FIX": (fix_price,),
+    "PRICE_FIX": (fix_price, fix_yield),
     "VAULT_ATTEST": (attest_vault,),
     "VAULT_REPORT": (report_stock,),
     "SERIES_HALT": (halt_series,),
@@ -569,10 +579,17 @@ SAMPLES: dict[str, tuple[Callable[[Desk], Sample], ...]] = {
     "COLLATERAL_SET": (set_collateral,),
     "CREDIT_DRAW": (draw_credit,),
     "CREDIT_REPAY": (repay_credit,),
+    "CONTRACT_CALL": (call_contract,),
     "NOOP": (noop,),
 }
 
-ALL = [(type_name, make) for type_name, makers in SAMPLES.items() for make in makers]
+ALL = [
+    (type_name, make)
+    for type_name, makers in SAMPLES.items()
+    for make in makers
+    if make is not call_contract
+]
+"""The samples that succeed on any desk."""
 
 
 def envelope(type_name: str, body: Any, cosigners: tuple[str, ...]) -> dict[str, Any]:

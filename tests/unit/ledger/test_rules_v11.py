@@ -89,8 +89,8 @@ STOPPED = {
     *("DVP_PROPOSE", "DVP_ACCEPT", "DVP_MATCH", "DVP_SETTLE"),
 }
 """The types whose first sample a halt stops. That of TRANSFER pays cash."""
-UNTRIED = {"SERIES_HALT", "SERIES_RESUME", "KEY_ROTATE"}
-"""The orders themselves, and a type whose sample needs a co-signature under a new key."""
+UNTRIED = {"SERIES_HALT", "SERIES_RESUME", "KEY_ROTATE", "CONTRACT_CALL"}
+"""The orders themselves, and types whose samples need a new key's co-signature or a contract."""
 
 
 @pytest.mark.parametrize("name", sorted(samples.SAMPLES.keys() - UNTRIED))

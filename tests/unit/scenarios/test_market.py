@@ -64,7 +64,8 @@ def never_succeed(kinds: set[str], scenario: Scenario, seeds: int = 30) -> set[s
 
 
 def test_every_transaction_kind_and_instrument_has_a_generator():
-    assert BODIES.keys() - {"NOOP"} == GENERATED  # no rule applies to it
+    # No rule applies to NOOP, and a generated market has no contracts.
+    assert BODIES.keys() - {"NOOP", "CONTRACT_CALL"} == GENERATED
     assert TERMS.keys() == INSTRUMENTS.keys()
 
 

@@ -265,7 +265,9 @@ def _weight(type_: str) -> int:
 @cache
 def _types_naming(wanted: frozenset[str], unwanted: frozenset[str]) -> list[str]:
     """The transaction types that refer to all ``wanted`` kinds of entry and no ``unwanted`` one."""
-    named = {type_: kinds_named_by(type_) & SUBJECTS for type_ in tx.BODIES}
+    # Only the author of a contract knows which calls make sense, and writes them as a flow.
+    probed = (type_ for type_, body in tx.BODIES.items() if body is not tx.ContractCall)
+    named = {type_: kinds_named_by(type_) & SUBJECTS for type_ in probed}
     return [
         type_
         for type_, referred in named.items()
