@@ -3,7 +3,7 @@
 import inspect
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache
-from typing import Any, ClassVar, Final, get_origin, get_type_hints
+from typing import Any, ClassVar, Final, cast, get_origin, get_type_hints
 
 import msgspec
 
@@ -20,16 +20,21 @@ from nodes.ledger.values.codes import E_TERMS, Refused
 from nodes.ledger.values.contract_records import RESULT, EndedHold
 
 
-@cache
-def marked_methods(kind: type, role: str) -> dict[str, Mark]:
+def _cached[**P, R](function: Callable[P, R]) -> Callable[P, R]:
+    """``cache`` with the function's own signature; mypy takes a class for unhashable otherwise."""
+    return cast("Callable[P, R]", cache(function))
+
+
+@_cached
+def marked_methods(kind: type[Contract], role: str) -> dict[str, Mark]:
     """A contract's calls, invariants or figures by name, in the order of their definition."""
     names = dict.fromkeys(name for base in reversed(kind.__mro__) for name in vars(base))
     marks = {name: getattr(getattr(kind, name, None), MARK, None) for name in names}
     return {name: mark for name, mark in marks.items() if mark and mark.role == role}
 
 
-@cache
-def setting_types(kind: type) -> dict[str, Any]:
+@_cached
+def setting_types(kind: type[Contract]) -> dict[str, Any]:
     """The type of each setting of a contract."""
     return {
         name: hint
@@ -41,8 +46,8 @@ def setting_types(kind: type) -> dict[str, Any]:
     }
 
 
-@cache
-def arguments_type(kind: type, method: str) -> type[msgspec.Struct]:
+@_cached
+def arguments_type(kind: type[Contract], method: str) -> type[msgspec.Struct]:
     """A struct with the parameters of a call as its fields."""
     function = getattr(kind, method)
     hints = get_type_hints(function)
