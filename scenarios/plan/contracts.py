@@ -1,4 +1,4 @@
-"""Loads the contracts of a scenario, and reads calls such as ``book.buy(face="5m USD BOND")``.
+"""Loads the contracts of a scenario, and reads calls such as ``escrow.lock(amount="5 USD")``.
 
 A contract's annotations say how each setting and argument is read: ``Money`` as an amount of a
 verb, ``timedelta`` as a duration, and ``PartyId`` as a party's name. So a mistake is an error of
@@ -62,7 +62,7 @@ def contract_problems(genesis: Genesis) -> Iterator[ScenarioError]:
     for deployed in genesis.contracts or ():
         path = f"contracts.{deployed.id}"
         if not deployed.id.isidentifier():
-            yield ScenarioError(path, "expected a name of letters, digits and _, like order_book")
+            yield ScenarioError(path, "expected a name of letters, digits and _, like my_escrow")
         elif genesis.rules_version < ContractCall.SINCE:
             needed = f"contracts need rules version {ContractCall.SINCE}"
             yield ScenarioError(path, f"{needed}; set genesis.rules_version to that, or schema = 6")

@@ -1,4 +1,4 @@
-"""Parses and writes the text of a contract's call, such as ``book.cancel(number=7)``."""
+"""Parses and writes the text of a contract's call, such as ``escrow.confirm(deal=7)``."""
 
 import ast
 import datetime
@@ -20,13 +20,13 @@ def parse_call(text: str) -> tuple[str, str, dict[str, object]]:
                     return id_, method, stated
     except SyntaxError, ValueError, TypeError, MemoryError, RecursionError:
         pass
-    example = "book.buy(face='5m USD BOND', price=99.5)"
+    example = "escrow.lock(amount='5 USD', days=3)"
     problem = f"expected a call with named arguments and quoted texts, like {example}"
     raise VerbError("call", f"{problem}, got {quoted(text)}")
 
 
 def call_text(name: str, arguments: Mapping[str, object]) -> str:
-    """The text of a call of ``name``, such as "book.cancel", with the values of a program."""
+    """The text of a call of ``name``, such as "escrow.confirm", with the values of a program."""
     stated = (f"{key}={_literal(value)!r}" for key, value in arguments.items())
     return f"{name}({', '.join(stated)})"
 

@@ -26,7 +26,7 @@ class Calls(Steady, frozen=True, kw_only=True, tag="calls"):
 
     flow: str
     """A generator function as ``module:function``. It gets a seeded ``random.Random``, and yields
-    pairs like ``("bob", "book.cancel(number=7)")`` for as long as the load lasts. The parties must
+    pairs like ``("bob", "escrow.confirm(deal=7)")`` for as long as the load lasts. The parties must
     be in the genesis."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
@@ -92,4 +92,4 @@ def _party_and_call(item: object) -> tuple[str, str]:
             return party, text
         case None:
             raise VerbError("", "the flow has ended; let it loop, or set an earlier `stop`")
-    raise VerbError("", f'expected a pair like ("bob", "book.cancel(number=7)"), got {item!r}')
+    raise VerbError("", f'expected a pair like ("bob", "escrow.confirm(deal=7)"), got {item!r}')
