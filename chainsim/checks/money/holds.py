@@ -80,9 +80,8 @@ def _reserve(step: AuditStep, leg: MovedLeg, held: HeldAmount) -> Objections:
         yield Objection(
             CONSENT, "reserves in {} without the consent of {}", source.id, source.owner
         )
-    role, security = books.party(step.sender).role, books.securities.get(leg.asset)
-    is_debt = security is not None and not security.terms.metal
-    if role not in ("investor", "vasp", "dealer", "sbp", "mof") or (role == "mof" and is_debt):
+    may_give = books.party(step.sender).role in ("investor", "vasp", "dealer", "sbp", "mof")
+    if not may_give or _is_own_debt(books, step.sender, leg.asset):
         yield Objection(AUTHORITY, "the role of {} may not give {}", step.sender, leg.asset)
     yield from eligibility.verified(books, source)
     yield from _licensed(books, source.owner)
@@ -109,6 +108,8 @@ def _take(step: AuditStep, movement: Movement, leg: MovedLeg) -> Objections:
     yield from eligibility.verified(books, source, target)
     yield from _licensed(books, source.owner)
     yield from eligibility.may_receive(books, target)
+    if movement.kind == "trade" and _is_own_debt(books, target.owner, leg.asset):
+        yield Objection(CONSENT, "the ministry trades its own debt")
     if books.is_frozen(source.id):
         frozen = books.describe_freeze(source.id)
         yield Objection(RESTRAINTS, "pays out of {}, which is {}", source.id, frozen)
@@ -118,6 +119,11 @@ def _take(step: AuditStep, movement: Movement, leg: MovedLeg) -> Objections:
         yield from eligibility.check_travel_rule(books, source.id, target.id, cash, None)
     step.post(source.id, leg.asset, -leg.amount, "reserved")
     step.post(target.id, leg.asset, leg.amount)
+
+
+def _is_own_debt(books: Books, party: str, asset: str) -> bool:
+    security = books.securities.get(asset)
+    return books.party(party).role == "mof" and security is not None and not security.terms.metal
 
 
 def _licensed(books: Books, payer: str) -> Objections:

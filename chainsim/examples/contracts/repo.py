@@ -37,6 +37,7 @@ class Repo(Contract):
     ) -> None:
         """The borrower offers its bonds to a lender."""
         self.require(name not in self.deals, "the name is in use")
+        self.require(to != self.sender, "borrow from another party")
         self.require(loan.asset == repay.asset != bonds.asset, "repay the currency of the loan")
         self.deals[name] = Deal(self.sender, to, bonds, loan, repay, term, self.reserve(bonds))
 

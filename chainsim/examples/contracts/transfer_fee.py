@@ -18,6 +18,7 @@ class TransferFee(Contract):
     def send(self, amount: Money, to: PartyId) -> Money:
         """Transfers an amount, and returns the fee."""
         self.require(amount.asset == self.minimum.asset, f"send only {self.minimum.asset}")
+        self.require(self.rounded(amount).amount > 0, "send more than nothing")
         fee = max(self.minimum, self.rounded(amount * self.percent / 100))
         hold = self.reserve(amount + fee)
         self.pay(hold, amount, to=to)

@@ -38,7 +38,8 @@ from nodes.ledger.values.records import Account
 _SPENDERS: Final = ("investor", "vasp", "dealer", "sbp", "mof")
 """The roles that may transfer or trade: investors, exchanges, banks, central bank and ministry."""
 _OF_THE_SELLER: Final = (E_LOCKED, E_WINDOW)
-"""The codes of a series' rules that the seller causes; the buyer causes the others."""
+"""The codes of a series' rules that the seller causes, as it does a missing approval. The buyer
+causes the others."""
 
 
 class Hold(msgspec.Struct, frozen=True):
@@ -137,7 +138,8 @@ def release(ctx: TxContext, contract: str, hold: Hold) -> None:
 
 def pay(ctx: TxContext, contract: str, *payments: Payment, settles: int) -> None:
     """Make all the payments, which are of different assets, or none. Raises ``Blocked``."""
-    legs = tuple(_allowed_leg(ctx, contract, payment) for payment in payments)
+    is_trade = len(payments) > 1
+    legs = tuple(_allowed_leg(ctx, contract, payment, is_trade=is_trade) for payment in payments)
     for payment, leg in zip(payments, legs, strict=True):
         source, target = (conditions.verified_account(ctx, id_) for id_ in (leg.source, leg.target))
         # This can't fail any more, but counts the amount towards the seller's limit.
@@ -146,11 +148,11 @@ def pay(ctx: TxContext, contract: str, *payments: Payment, settles: int) -> None
         held = ctx.existing(_key(payment.hold))
         rest = HeldAmount(contract, held.amount - leg.amount, held.has_travel_data)
         ctx.put(_key(payment.hold), rest if rest.amount else None)
-    kind: Literal["pay", "trade"] = "trade" if legs[1:] else "pay"
+    kind: Literal["pay", "trade"] = "trade" if is_trade else "pay"
     ctx.note(MOVEMENT, note_of(Movement(kind, contract, legs, settles)))
 
 
-def _allowed_leg(ctx: TxContext, contract: str, payment: Payment) -> MovedLeg:
+def _allowed_leg(ctx: TxContext, contract: str, payment: Payment, *, is_trade: bool) -> MovedLeg:
     """Apply the rules of a transfer to a payment, and blame any refusal on one side."""
     hold, to, amount = payment
     asset, blamed = hold.asset, ""
@@ -170,14 +172,17 @@ def _allowed_leg(ctx: TxContext, contract: str, payment: Payment) -> MovedLeg:
         blamed = to
         target = conditions.verified_account(ctx, usual_account(ctx, to, asset))
         conditions.check_inflow(ctx, target)
+        if is_trade:
+            check_may_trade(ctx, asset, ctx.party(to))
         conditions.check_transfer_rules(ctx, asset, source, target, amount, consume=False)
 
         blamed = hold.owner
         if not ctx.existing(_key(hold)).has_travel_data:
             conditions.check_travel_rule(ctx, source, target, asset, amount, None)
     except Refused as refusal:
-        party = hold.owner if refusal.code in _OF_THE_SELLER else blamed
-        raise Blocked(refusal.code, refusal.detail, party) from None
+        if refusal.code in _OF_THE_SELLER or isinstance(refusal, conditions.Unapproved):
+            blamed = hold.owner
+        raise Blocked(refusal.code, refusal.detail, blamed) from None
     return MovedLeg(hold.number, source.id, target.id, asset, amount)
 
 
