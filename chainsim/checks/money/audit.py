@@ -205,7 +205,7 @@ class Audit:
         transaction = readable(request.operation, books.rules_version)
         moves_holds = receipt.code == "OK" and bool(books.genesis.contracts)
         own = holds.without_movements(receipt) if moves_holds else receipt
-        step = AuditStep(books, own, transaction.body if transaction else None)
+        step = AuditStep(books, own, transaction.body if transaction else None, receipt)
         check = RULES[type(transaction.body)][0] if transaction else CONSENT
         objections = self._objections(step, request, transaction)
         # The sender's used request numbers; None if this request uses up no number. Looked up

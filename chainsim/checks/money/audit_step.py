@@ -88,11 +88,17 @@ class AuditStep:
         "signers",
         "succeeded",
         "unit_cents",
+        "whole_receipt",
     )
 
-    def __init__(self, books: Books, receipt: Receipt, body: Body | None) -> None:
+    def __init__(
+        self, books: Books, receipt: Receipt, body: Body | None, whole: Receipt | None = None
+    ) -> None:
         self.books: Final = books
         self.receipt: Final = receipt
+        self.whole_receipt: Final = whole or receipt
+        """The block's own receipt, by which readers of the books find its income and credit.
+        ``receipt`` may be a copy without the postings of contracts."""
         self.body: Final = body
         self.sender: Final = receipt.client
         self.succeeded: Final = receipt.code == "OK"

@@ -261,7 +261,7 @@ def pass_coupons_to_buyer(step: AuditStep, trade: Trade) -> Objections:
             if step.balance(payer, currency) < amount - tax:
                 payer = trade.payment.target  # the seller pays out of the trade's proceeds
             paid = Income(
-                step.receipt,
+                step.whole_receipt,
                 trade.series,
                 coupon.number,
                 seller,

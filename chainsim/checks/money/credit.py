@@ -62,7 +62,7 @@ def _book_loan(step: AuditStep, account: str, currency: str, amount: int) -> Amo
     if amount:
         step.post(account, currency, amount)
         books.debts[bank, currency] += amount
-        books.debt_changes.append(DebtChange(step.receipt, bank, account, currency, amount))
+        books.debt_changes.append(DebtChange(step.whole_receipt, bank, account, currency, amount))
     return Amount(books.debts[bank, currency], currency)
 
 

@@ -80,7 +80,7 @@ def pay_income(
     step.post(credited, series.currency, free)
     step.income.append(
         Income(
-            step.receipt,
+            step.whole_receipt,
             series.id,
             number,
             issuer,
