@@ -30,7 +30,7 @@ from chainsim.trace.records import (
     TimerExpired,
 )
 from consensus.declaring.external import Packet
-from nodes.ledger.transactions import BODIES, Transaction, decode
+from nodes.ledger.transactions import BODIES, ContractCall, Transaction, decode
 from scenarios.faults.byzantine import ALTER
 from scenarios.schema import Scenario
 from scenarios.tables.qbft_spec import Qbft
@@ -52,6 +52,8 @@ IMMUTABLE: Final = "immutable:"
 """Prefixes of the kinds of packet that did, or didn't, offer an attacker a field to alter."""
 ATTACK: Final = "attack:"
 """The prefix for a Byzantine behaviour that really carried out its attack."""
+CALL: Final = "call:"
+"""The prefix of a contract's call that the ledger accepted, as in ``call:escrow.lock``."""
 OPTION: Final = "option:"
 """Prefix of an option of QBFT that differed from its default."""
 LEADERS: Final = OPTION + "leaders"
@@ -66,7 +68,7 @@ class Coverage:
         transactions = Transactions()
         self._seen: Final = transactions.seen
         self._seen.update(node_kinds_hit(scenario), changed_options(scenario))
-        if has_market(scenario):
+        if has_market(scenario) or scenario.contracts:
             recorder.subscribe(Executed, transactions.on_executed)
         self._events: Final = Events()
         for kind in (Reached, Executed, TimerExpired, NodeChanged, FaultChanged, Accused):
@@ -139,6 +141,8 @@ class Transactions:
             if receipt.code == "OK":
                 self.seen.add(f"tx:{receipt.type}")
             if transaction := decode(request.operation):
+                if receipt.code == "OK" and isinstance(body := transaction.body, ContractCall):
+                    self.seen.add(f"{CALL}{body.contract}.{body.method}")
                 self._add("field:", transaction)
                 self._add(f"field:{transaction.type}.", transaction.body)
 

@@ -20,6 +20,7 @@ from chainsim.explore.generate.model import BYZANTINE, behaviours_of, possible
 from chainsim.explore.generate.options import why_options_are_fixed
 from chainsim.explore.sweep.coverage import (
     ATTACK,
+    CALL,
     IMMUTABLE,
     LEADERS,
     MUTABLE,
@@ -168,7 +169,18 @@ def never_seen(job: Job, coverage: dict[str, int]) -> tuple[str, ...]:
     wanted = list(_wanted_transactions(job, coverage))
     if STRATEGIES[job.strategy].has_network:
         wanted = [*_wanted_faults(job), *_wanted_attacks(job), *_wanted_options(job), *wanted]
-    return tuple(name for name in wanted if not coverage.get(name))
+    return tuple(name for name in (*_wanted_calls(job), *wanted) if not coverage.get(name))
+
+
+def _wanted_calls(job: Job) -> Iterator[str]:
+    """Yield the coverage name of each call of the scenario's contracts."""
+    for id_, contract in (job.base.contracts or {}).items():
+        # A sweep without contracts must not pay for these imports.
+        from nodes.ledger.contracts.program import marked_methods
+        from scenarios.plan.contracts import contract_class
+
+        for method in marked_methods(contract_class(contract["code"]), "call"):
+            yield f"{CALL}{id_}.{method}"
 
 
 def _wanted_transactions(job: Job, coverage: dict[str, int]) -> Iterator[str]:

@@ -18,7 +18,7 @@ from scenarios.plan.submissions import plan_of
 from scenarios.user_code.users_code import users_code
 from tests.simulation.contracts import faulty
 from tests.simulation.contracts.faulty import tally
-from tests.simulation.settlements.loans import called
+from tests.simulation.settlements.loans import called, market
 
 pytestmark = pytest.mark.slow
 
@@ -109,6 +109,13 @@ def test_nondeterminism_names_the_one_call_of_a_block_whose_result_differs(bug, 
 def test_a_global_cache_that_changes_no_result_is_allowed():
     assert chainsim.run(tally("cache")).exit_code == 0
     assert faulty.SQUARES == {3: 9}
+
+
+def test_a_sweep_names_the_calls_that_it_never_saw_accepted():
+    promise = called(1, "ash", "loans.promise(name='a', to='elm', amount='5 USD', by='20s')")
+    too_much = called(2, "ash", "loans.repay(name='a', amount='6 USD')", expect_code="any")
+    unseen = chainsim.sweep(market(promise, too_much), seeds=1, jobs=1).report.never_seen
+    assert ("call:loans.promise" in unseen, "call:loans.repay" in unseen) == (False, True)
 
 
 def test_shrinking_turns_a_flow_into_steps_with_the_same_transactions():
