@@ -14,6 +14,7 @@ from nodes.ledger.genesis import Genesis, Policies
 from nodes.ledger.transactions import Transaction
 from nodes.ledger.values.records import Rules
 from tests.unit.ledger import samples
+from tests.unit.ledger.contracts.market import Market, cash
 from tests.unit.ledger.samples import Sample
 from tests.unit.ledger.support import (
     AUCTION_DAY,
@@ -149,6 +150,12 @@ def e_cap() -> str:
     """an issue that would exceed the programme cap, or the series' limit; a full queue"""
     desk = Desk(with_policies(programme_cap_cents=125_000_000))
     return _send(desk, samples.settle_auction(desk))
+
+
+def e_contract() -> str:
+    """a call that its [contract](../reference/contracts.md) refuses with `require`"""
+    sides = {"first": "sara", "second": "sara"}
+    return Market().call("ali", "keeper.send_twice", amount=cash(1), refuse=True, **sides).code
 
 
 def e_country() -> str:

@@ -2,6 +2,7 @@
 
 import datetime
 from collections.abc import Callable, Mapping
+from itertools import islice
 from typing import Final, Literal, NamedTuple, NewType, overload
 
 from nodes.ledger.context import TxContext
@@ -9,6 +10,7 @@ from nodes.ledger.contracts import debts, holds
 from nodes.ledger.contracts.debts import Debt
 from nodes.ledger.contracts.holds import Hold, Payment
 from nodes.ledger.contracts.money import Money, minor_units, money_of
+from nodes.ledger.conventions.calendar import business_days
 from nodes.ledger.settlement.contract_calls import ContractCall
 from nodes.ledger.store.kinds import OWED
 from nodes.ledger.values.codes import E_CONTRACT, Refused
@@ -20,6 +22,8 @@ PartyId = NewType("PartyId", str)
 MARK: Final = "_contract_mark"
 """The attribute in which a decorator leaves its ``Mark`` on a method."""
 MAX_REASON_LENGTH: Final = 200
+MAX_BUSINESS_DAYS: Final = 26_000
+"""About a hundred years."""
 
 
 class Mark(NamedTuple):
@@ -93,6 +97,11 @@ class Contract:
     def today(self) -> datetime.date:
         """The ledger's business day."""
         return self._ctx.today_or_first()
+
+    def business_day(self, after: int) -> datetime.date:
+        """The date that is ``after`` business days from today, by the ledger's calendar."""
+        self.require(0 <= after <= MAX_BUSINESS_DAYS, f"{after} business days are out of range")
+        return next(islice(business_days(self.today, self._ctx.closed), after, None))
 
     def require(self, condition: object, reason: str) -> None:
         """Refuses the whole call with ``E_CONTRACT`` unless ``condition`` is true."""

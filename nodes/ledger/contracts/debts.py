@@ -12,8 +12,9 @@ from msgspec.structs import replace
 
 from nodes.ledger.context import TxContext
 from nodes.ledger.contracts.holds import Payment, next_number, usual_account
+from nodes.ledger.conventions.calendar import is_business_day, next_business_day
 from nodes.ledger.store.kinds import OWED
-from nodes.ledger.values.codes import E_AMOUNT, Refused
+from nodes.ledger.values.codes import E_AMOUNT, E_STATE, Refused
 from nodes.ledger.values.contract_records import DEBT, DebtChange, Owed, note_of, serial_key
 
 MICROSECOND = datetime.timedelta(microseconds=1)
@@ -43,7 +44,7 @@ def owe(
     if isinstance(due, datetime.timedelta):
         due_us = due // MICROSECOND
     elif type(due) is datetime.date:
-        due_on = due
+        due_on = due if is_business_day(due, ctx.closed) else next_business_day(due, ctx.closed)
     else:
         raise TypeError(f"expected a time like self.now + term, or a date, got {due!r}")
     debtor, creditor = (usual_account(ctx, party, asset) for party in sides)
@@ -61,15 +62,15 @@ def open_part(ctx: TxContext, contract: str, debt: Debt) -> Owed | None:
 
 
 def after_payment(ctx: TxContext, contract: str, debt: Debt, payment: Payment) -> Owed | None:
-    """The debt as a payment would leave it; None if nothing would be left. Raises ``ValueError``
-    if the payment is not one of this debt."""
+    """The debt as a payment would leave it; None if nothing would be left. A caller may choose
+    the amount, so too much is refused. Another creditor or asset is a bug, and a ``ValueError``."""
     owed = open_part(ctx, contract, debt)
     if owed is None:
-        raise ValueError(f"debt {debt.number} has ended already")
+        raise Refused(E_STATE, f"debt {debt.number} has ended already")
     if (payment.to, payment.hold.asset) != (debt.creditor, owed.asset):
         raise ValueError(f"debt {debt.number} is settled by paying {owed.asset} to {debt.creditor}")
     if payment.amount > owed.amount:
-        raise ValueError(f"the payment exceeds what is left of debt {debt.number}")
+        raise Refused(E_AMOUNT, f"the payment exceeds what is left of debt {debt.number}")
     rest = replace(owed, amount=owed.amount - payment.amount)
     return rest if rest.amount else None
 
