@@ -31,6 +31,10 @@ class Loans(Contract):
     def give_up(self, name: str) -> None:
         self.write_off(self.debts[name])
 
+    @call
+    def trade_alone(self, bonds: Money, price: Money) -> None:
+        self.trade(self.reserve(bonds), bonds, self.reserve(price), price)
+
 
 def called(at_s: int, party: str, text: str, **more: object) -> dict[str, object]:
     return {"at": f"{at_s}s", "call": text, "by": party, **more}
