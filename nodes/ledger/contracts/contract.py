@@ -17,7 +17,7 @@ from nodes.ledger.values.codes import E_CONTRACT, Refused
 from nodes.ledger.values.contract_records import serial_key
 
 PartyId = NewType("PartyId", str)
-"""The type of an argument or setting that names a party. A misspelt name is an error of the file."""
+"""The type of an argument or setting that names a party. A misspelt name is an error."""
 
 MARK: Final = "_contract_mark"
 """The attribute in which a decorator leaves its ``Mark`` on a method."""
