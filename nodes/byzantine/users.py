@@ -23,10 +23,10 @@ from consensus.messages import Message
 from consensus.types import NodeId, View
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import SENDING, Behaviour, receivers
+from nodes.byzantine.pending import Pending, own_call, program_of
 from nodes.byzantine.sampling import ALWAYS
 
 if TYPE_CHECKING:
-    from nodes.byzantine.pending import Pending
     from nodes.ledger.execution import Ledger
 
 
@@ -74,15 +74,11 @@ class Attack:
     def call(self, name: str, /, **arguments: object) -> Pending:
         """A call such as "escrow.fund" for ``on_propose`` to return, with arguments of the types
         that the contract declares. Its sender is the party that runs this validator."""
-        from nodes.byzantine.pending import own_call
-
         return own_call(self._behaviour.own_ledger().genesis, self.id, name, arguments)
 
     def contract(self, name: str) -> Any:
         """A contract whose tables you can read, as of the last block that this validator has
         executed. Blocks that are only proposed are not in it yet. Changes are discarded."""
-        from nodes.byzantine.pending import program_of
-
         ledger = self._behaviour.own_ledger()
         return program_of(ledger.genesis, name).instance(ledger.reader(self.now_us))
 
@@ -182,7 +178,6 @@ class UsersBehaviour(Behaviour):
 
     def propose(self, pending: list[Pending]) -> list[Pending]:
         """Ask the attack for the transactions of a block."""
-        from nodes.byzantine.pending import Pending
 
         def run_hook() -> object:
             result: object = self._attack.on_propose(pending)

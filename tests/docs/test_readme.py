@@ -21,7 +21,10 @@ RUN_ELSEWHERE = ("make run", FINDS_A_BUG, "--real", "--duration 2s")
 """The tests of shipped scenarios, HotStuff, real processes and the pages run these commands."""
 EXIT_CODES = {FINDS_A_BUG: 3, "--live": 130}
 """The codes other than 0, by a command's last word. The user quits the dashboard early."""
-VERDICTS = {"vault-shortfall": "! no violation found, but a vault reported a shortfall"}
+VERDICTS = {
+    "vault-shortfall": "! no violation found, but a vault reported a shortfall",
+    "front-running": "! no violation found, but the faults changed final balances",
+}
 """The verdicts of runs other than "everything holds", by a command's last word."""
 README = (ROOT / "README.md").read_text("utf-8")
 
