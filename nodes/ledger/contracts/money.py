@@ -1,7 +1,6 @@
 """``Money``, with which a contract computes, and its conversion to the ledger's minor units."""
 
 from decimal import Decimal
-from typing import Final
 
 import msgspec
 from msgspec.structs import force_setattr
@@ -11,8 +10,6 @@ from nodes.ledger.conventions.currencies import commodity_unit, decimal_places_o
 from nodes.ledger.values.codes import E_CURRENCY, Refused
 
 type Factor = Decimal | int
-
-_INEXACT: Final = 'a float is inexact; write an int, or a Decimal such as Decimal("0.1")'
 
 
 class Money(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -79,10 +76,8 @@ class Money(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 def _exact(number: object) -> Decimal:
-    if isinstance(number, float):
-        raise TypeError(_INEXACT)
     if not isinstance(number, Decimal | int | str):
-        raise TypeError(f"expected an int or a Decimal, got {number!r}")
+        raise TypeError(f'expected an int, or a Decimal such as Decimal("0.1"), got {number!r}')
     if not (exact := Decimal(number)).is_finite():
         raise ValueError(f"expected a finite number, got {exact}")
     return exact

@@ -397,7 +397,7 @@ def fix_price(desk: Desk) -> Sample:
 
 def fix_yield(desk: Desk) -> Sample:
     desk.open_day()
-    return "sbp", _body("PRICE_FIX", date=AUCTION_DAY, series=BILL, yield_e4=70_000), ()
+    return "sbp", _body("PRICE_FIX", date=AUCTION_DAY, series=BILL.id, yield_e4=70_000), ()
 
 
 def fix_rate(desk: Desk) -> Sample:

@@ -138,6 +138,14 @@ NO_AMOUNTS_IN = {
     # These name their unit or their field in a scenario, or have a ``Problem.readable``.
     "validation": ("MAX_AMOUNT", "MAX_COUPON_E4", "highest", "preset.denomination", "wording"),
     "validators": ("wanted",),
+    # Contracts compute in major units, and most of these are in errors for their authors.
+    "contract": ("after", "amount"),
+    "debts": ("debt.creditor", "due"),
+    "money": ("exact", "money", "other", "self", "self.amount"),
+    "program": (
+        *("body.method", "code.co_filename", "code.co_firstlineno", "method", "problem", "result"),
+        *("refusal.detail", "self.kind.__qualname__", "self.place_of(method)"),
+    ),
 }
 """By module, the expressions whose names could also be those of an amount."""
 

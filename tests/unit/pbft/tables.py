@@ -128,6 +128,7 @@ FIXED = frozenset(
         "core.kinds",
         "guard.stage",
         "pacer.first_slow",
+        "pool.arrangers",
         "proposer.executing",
         "catch_up.progress",
     }
