@@ -14,7 +14,14 @@ from tests.properties.moving_markets import moving_market
 
 pytestmark = pytest.mark.slow
 
-BOUNDS = {"count": "3", "duration": "2s", "rate": "1/s", "share": "90%", "money": "5.00 USD"}
+BOUNDS = {
+    "count": "3",
+    "duration": "2s",
+    "rate": "1/s",
+    "share": "90%",
+    "money": "5.00 USD",
+    "dollars": "5.00 USD",
+}
 OTHER_LIMITS = (
     "expect.within=1s", "expect.within=1h", "expect.min_height=900", "expect.max_view_changes=0",
     "expect.finality_p99=1ms", "expect.obligations=on-time", "expect.refusals=named",

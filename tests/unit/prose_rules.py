@@ -45,6 +45,7 @@ PARSERS = {
     "studies/planning/cost_figures.py:cities_of": "a key of lines in the JSON of costs",
     "chain/proofs/file.py:_calls_itself_a_proof": "the field format in the JSON of a proof",
     "studies/stress/page/heat_map.py:_label_starts": "a time in the notation of scenarios",
+    "results/values/checks.py:title": "the key of an expectation in a summary",
     "results/values/money/ending.py:stored_failure": "a settlement's reason in a summary",
     "results/values/service/reasons.py:recorded_reason": "the cause of a period in a stored run",
     "report/wording/outcome/steps.py:_source_without_file": "a step's place, as the loader has it",

@@ -424,7 +424,7 @@ def test_a_changed_balance_leads_the_page_and_is_explained(market: Observed) -> 
         settlements=Settlements(is_compared=True, causes=absence),
     )
     assert told(summary).startswith("The faults changed 2 balances.")
-    _, effects, balances, _ = change_tables(summary, market.names, 10)
+    _, _, effects, balances, _ = change_tables(summary, market.names, 10)
     assert effects.rows == [("Treasury", "ends with 5.00 KES less")]
     (row,) = balances.rows
     assert row[:4] == ["Treasury", "issuer", "0.00 KES", "5.00 KES"]
