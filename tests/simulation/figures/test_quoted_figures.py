@@ -89,7 +89,7 @@ def test_closing_line_counts_trades_that_expired_unaccepted_during_an_outage():
     """Of four trades, those proposed at 2 s and 3 s expire, and the later two are proposed late."""
     trades = 'series="BOND", between=["dealer-a","dealer-b"], start="2s", stop="6s", deadline="5s"'
     settings = [
-        f'workload=[{{kind="days"}}, {{kind="dvp", rate="1/s", {trades}}}]',
+        f'workload=[{{kind="days"}}, {{kind="dvp", rate="1/s", arrivals="even", {trades}}}]',
         'faults=[{kind="crash", nodes=["v1","v2"], at="3500ms", for="8s"}]',
         "expect={}",
     ]
