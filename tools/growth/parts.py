@@ -101,7 +101,7 @@ def metal(id_: str) -> str:
 def verb_scenario(seconds: float, steps: Iterable[str], *tables: str) -> Files:
     """A scenario with these ``workload.steps`` as verbs, under the schema that brought them."""
     files = scenario(seconds, *tables, workload("verbs"), *steps)
-    return {SCENARIO: "schema = 6" + files[SCENARIO]}
+    return {SCENARIO: files[SCENARIO].replace("schema = 1", "schema = 6", 1)}
 
 
 def bond(id_: str, issued: str = "2019-03-05", matures: str = "2029-03-05") -> str:
