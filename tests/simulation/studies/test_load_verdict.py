@@ -229,7 +229,7 @@ def test_fault_that_repeats_does_not_prevent_a_verdict():
 def test_backlog_of_an_outage_has_cleared_once_its_last_request_is_final():
     run = load_test(10, 30, OUTAGE)
     load = run.summary.load.steady[0]
-    delayed = [row["final_us"] for row in run.requests.rows() if row["finality_us"] > SECOND]
+    delayed = [row["final_us"] for row in run.requests.rows() if row["wait_us"] > SECOND]
     assert (load.keeps_up, load.kept_up_us, load.probed_us) == (True, 16 * SECOND, None)
     assert max(delayed) <= load.cleared_us < max(delayed) + SECOND
 
