@@ -153,7 +153,7 @@ def e_cap() -> str:
 
 
 def e_contract() -> str:
-    """a call that its [contract](../reference/contracts.md) refuses with `require`"""
+    """a call that its contract refuses with `require`"""
     sides = {"first": "sara", "second": "sara"}
     return Market().call("ali", "keeper.send_twice", amount=cash(1), refuse=True, **sides).code
 
