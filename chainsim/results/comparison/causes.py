@@ -519,9 +519,17 @@ class Causes:
         race. Each of ``swaps`` is (the step that fell behind, the step that got ahead)."""
         if leader := merge_causes(self._by_leader(slow, fast) for slow, fast in swaps):
             return leader
-        roots = (self._delays.root(slow, fast.disturbed.at_us or NEVER) for slow, fast in swaps)
+        roots = (self._delays.root(slow, _overtaken_us(slow, fast)) for slow, fast in swaps)
         root = max(filter(None, roots), key=lambda cause: cause.kind == "absent", default=None)
         return _cause("race", pair, root) if swaps else None
+
+
+def _overtaken_us(slow: Pair, fast: Pair) -> int:
+    """The time up to which a delay of ``slow`` explains that ``fast`` overtook it. For a call of a
+    contract, ``fast`` is only the first of the calls that may have mattered, so all of it does."""
+    if relations.contract_keys(slow.step):
+        return NEVER
+    return fast.disturbed.at_us or NEVER
 
 
 def _cause(kind: Kind, pair: Pair, root: Cause | None = None) -> Cause:

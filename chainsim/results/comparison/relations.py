@@ -19,7 +19,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 from chainsim.results.comparison.pairs import Pair
-from nodes.ledger.transactions import SeriesHalt, SeriesRestrict
+from nodes.ledger.transactions import ContractCall, SeriesHalt, SeriesRestrict
 from nodes.ledger.values import details
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
 from nodes.ledger.values.receipts import Posting
@@ -160,6 +160,7 @@ def _unlicensed_firm_keys(pair: Pair) -> list[Key]:
 def dependency_keys(pair: Pair, limited: set[str]) -> Iterator[list[Key]]:
     """The keys that a step depends on, apart from funds; the closest relation comes first."""
     yield _unlicensed_firm_keys(pair)
+    yield contract_keys(pair.step)
     yield shares(pair.step, [("account", posting.account) for posting in pair.undisturbed.postings])
     yield from (sale_keys(pair.step), _taken_holding_keys(pair, limited))
     yield from (named(pair), holders(pair, limited), accounts(pair), _GLOBAL_KEYS)
@@ -181,7 +182,16 @@ def provided_keys(step: Submission, place: StepPlace | None) -> list[Key]:
         return [("type", step.type), ("limits", body.series), ("name", body.series)]
     subjects = place.subjects if place else subjects_of(step.party, body_of(step))
     account_keys = [("account", account) for account in subjects.accounts] if subjects else []
-    return [*refusal_causes.provided(step, StepPlace(0, subjects)), *account_keys, *sale_keys(step)]
+    provided = refusal_causes.provided(step, StepPlace(0, subjects))
+    return [*provided, *account_keys, *sale_keys(step), *contract_keys(step)]
+
+
+def contract_keys(step: Submission) -> list[Key]:
+    """The key of the contract that a step calls, if any. Only its code knows which rows a call
+    reads, so any other call of it may explain the outcome."""
+    if step.type == "CONTRACT_CALL" and isinstance(body := body_of(step), ContractCall):
+        return [("contract", body.contract)]
+    return []
 
 
 def sale_keys(step: Submission) -> list[Key]:

@@ -77,7 +77,9 @@ def _string_text(text: str) -> str:
     """JSON has decimals, dates and durations as strings. Only the last need rewording."""
     if text.startswith("P") and text.endswith(("S", "D")):  # ISO 8601, such as PT10S
         with suppress(msgspec.ValidationError):
-            return show_duration(msgspec.convert(text, datetime.timedelta) // _MICROSECOND)
+            us = msgspec.convert(text, datetime.timedelta) // _MICROSECOND
+            # A block's time has all six decimals, which are hard to read as microseconds.
+            return f"{Decimal(us).scaleb(-6).normalize():f}s" if us % 1000 else show_duration(us)
     return _word(text)
 
 

@@ -80,6 +80,15 @@ def test_a_default_names_its_parties_and_is_blamed_on_the_debtors_crash():
     assert (default.baseline.harm, default.baseline.cause.kind) == (951_00, "absent")
 
 
+def test_a_default_is_blamed_on_the_absence_although_another_call_overtook_it_in_an_outage():
+    unrelated = called(9, "fir", f"repo.offer(name='other', to='elm', {TERMS})")
+    faults = ["crash node=ash at=8s for=12s", "crash node=leader at=8s for=12s"]
+    steps = (*REPO[:3], unrelated, called(18, "elm", "repo.close_out(name='r')", expect_code="any"))
+    run = chainsim.run(market(*steps, faults=faults, expect=CRASH["expect"]))
+    [default] = run.summary.settlements.details.worst
+    assert default.baseline.cause.kind == "absent"
+
+
 def test_the_harm_to_a_debt_is_what_the_faults_left_unpaid_of_all_its_parts():
     steps = PROMISE, repaid(2, 30), repaid(9, 20), repaid(9, 40)
     faults = {"faults": ["crash node=ash at=8s"], "expect": CRASH["expect"]}

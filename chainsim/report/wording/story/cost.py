@@ -381,7 +381,8 @@ def _counts_by_kind_text(story: Story, group: Sequence[Setback]) -> str:
             if verb and business.kind == "mint" and setback.asset not in story.money.units:
                 noun = CASH_ISSUE
             counts[noun] += business.count
-            series.setdefault(noun, set()).add(business.series)
+            # The series of a debt is what its payment bought, and not what was owed.
+            series.setdefault(noun, set()).add("" if business.kind == "debt" else business.series)
     if not all(setback.business for setback in group):
         return plural(sum(setback.count for setback in group), "settlement")
     words = []
