@@ -92,6 +92,13 @@ class SignGuard:
         """The highest (epoch, view) in which this replica has signed a message."""
         return self._stage
 
+    def withdraw_votes(self, proposal: Message) -> None:
+        """Forget the votes for the slot and view of ``proposal``, so that others can be signed.
+        This is unsafe, and only serves a user's replica that accepts a second proposal."""
+        place = guard_key(proposal)[1:]
+        for kind in "prepare", "commit":
+            self._signed.pop((kind, *place), None)
+
     def forget(self, stable: Sequence) -> None:
         """Forget votes at or below the checkpoint ``stable``, where nothing is signed any more."""
         self._signed = {

@@ -3,9 +3,9 @@
 A replica does no I/O. Its validator calls ``handle`` with an event (a message, a timer, an executed
 block), and carries out the returned effects. ``core`` holds the state and all the components.
 
-PBFT and QBFT build on this class. Users who write a variant of a protocol override its hooks:
-``before_signing``, ``before_replying``, ``counts_vote`` and ``accepts_certificate``. Raft's replica
-has the first three too. Rule numbers are those of ``consensus/pbft/README.md``.
+PBFT and QBFT build on this class. Users who write a variant of a protocol override its hooks, the
+methods from ``before_signing`` to ``restores_record``. Raft's replica has the first three too. Rule
+numbers are those of ``consensus/pbft/README.md``.
 """
 
 from abc import ABC, abstractmethod
@@ -24,6 +24,7 @@ from consensus.common.state_transfer import TRANSFER, StateTransfer
 from consensus.effects import Effect
 from consensus.errors import ConfigurationError
 from consensus.events import Boot, Event, Executed, Installed, LeaveView, Receive, TimerFired
+from consensus.hooks import Epoch, EpochPath, ProposalFlaw, RecordKind
 from consensus.idle import Idle, Skip
 from consensus.messages import (
     CertifiedBatch,
@@ -31,6 +32,7 @@ from consensus.messages import (
     Checkpoint,
     FetchState,
     Message,
+    Proposal,
     Request,
     State,
     StateProof,
@@ -75,6 +77,9 @@ class Replica(ABC):
         core.before_signing = self.before_signing
         core.counts_vote = self._ask_counts_vote
         core.accepts_certificate = self._ask_accepts_certificate
+        core.accepts_proposal = self._ask_accepts_proposal
+        core.before_entering_epoch = self.before_entering_epoch
+        core.restores_record = self.restores_record
         self._routed: Message | None = None
         """The message whose handler is running."""
         self._messages: Final[dict[type[Message], Callable[[Any], None]]] = {
@@ -125,7 +130,7 @@ class Replica(ABC):
 
     def accepts_certificate(self, kind: str, votes: tuple[Message, ...], is_valid: bool) -> bool:
         """Whether the ``votes`` that a peer shows prove what it claims; ``is_valid`` is the shipped
-        verdict. Raft lacks this hook.
+        verdict.
 
         For the ``kind`` ``prepared``, the votes are the PREPAREs for one block in a view or round
         change, without the proposal; PBFT's leader sends no PREPARE. For ``committed``, they are
@@ -135,6 +140,36 @@ class Replica(ABC):
         """
         del kind, votes
         return is_valid
+
+    def accepts_proposal(self, proposal: Proposal, flaw: ProposalFlaw | None) -> bool:
+        """Whether to vote for a peer's proposal, whose block is its ``batch``. The hook is asked
+        about each ``flaw`` until it refuses, and at last with None, which alone passes by default.
+
+        The flaws are ``not-the-leader``, ``second-proposal`` (for one slot and view; it replaces
+        the first), ``wrong-digest``, ``too-many-requests``, ``bad-signature``, ``ahead-of-clock``,
+        ``too-soon`` (after its parent, under QBFT's ``max_clock_lead``) and ``forged-request``. The
+        proposals in a NEW-VIEW don't come here.
+        """
+        del proposal
+        return flaw is None
+
+    def before_entering_epoch(self, old: Epoch, new: Epoch, path: EpochPath) -> Epoch:
+        """Gets each change of validators, keys or settings. Return ``new``, or a changed copy to
+        use. Each has a ``number``, ``members``, ``quorum``, ``view`` and ``settings``, which has
+        what ``configure`` has changed.
+
+        The ``path`` is ``checkpoint``, ``state-transfer`` or ``boot``; a boot starts from the first
+        epoch. Fetched blocks and states are still verified against the true validators.
+        """
+        del old, path
+        return new
+
+    def restores_record(self, kind: RecordKind, record: object) -> bool:
+        """Whether a booting replica remembers a ``record`` on its disk, oldest first. The ``kind``
+        is ``vote`` (a proposal that it made or accepted), ``lock`` (a prepared block), ``view``
+        (a change of view or round), ``checkpoint`` (one that it signed) or ``halt``."""
+        del kind, record
+        return True
 
     def leave_view(self, view: View) -> None:
         """Start a change to ``view``; needed only with ``Declaration.leaves_on_request``."""
@@ -300,6 +335,17 @@ class Replica(ABC):
         committee = self.core.committee
         if vote.epoch == committee.epoch and vote.sender in committee:
             self.core.refuse(vote, "uncounted-vote")
+        return False
+
+    def _ask_accepts_proposal(self, proposal: Proposal, flaw: ProposalFlaw | None) -> bool:
+        """Call the hook ``accepts_proposal``, which may rely on the batch. Report a refusal that
+        can explain a stall: of an unexpected leader, or by a variant's own rule."""
+        if proposal.batch is not None and self.accepts_proposal(proposal, flaw):
+            return True
+        if flaw is None:
+            self.core.refuse(proposal, "unaccepted-proposal")
+        elif flaw == "not-the-leader":
+            self.core.refuse(proposal, flaw)
         return False
 
     def _ask_accepts_certificate(

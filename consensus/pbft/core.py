@@ -125,6 +125,9 @@ class Core(common.Core):
         self.entrance.epoch_entered()
         self.timeouts.epoch_entered()
 
+    def begin_epoch_in(self, view: View) -> None:
+        self.current_view.enter_epoch(view)
+
     def epoch_left(self) -> None:
         self.normal.epoch_left()
 

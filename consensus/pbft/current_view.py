@@ -10,6 +10,7 @@ from typing import Final
 
 from consensus.pbft.core import Core
 from consensus.records import NewViewRecord, ViewChangeRecord
+from consensus.types import View
 
 
 class CurrentView:
@@ -45,10 +46,10 @@ class CurrentView:
         if record.new_view.sender != core.id:  # its author persisted it before sending it
             core.persist(record)
 
-    def enter_epoch(self) -> None:
-        """Begin view 0 of a new epoch, that is, of a new validator set (rule 27)."""
+    def enter_epoch(self, view: View = 0) -> None:
+        """Begin the first view of a new epoch, that is, of a new validator set (rule 27)."""
         core = self.core
-        core.view = core.slot_view = 0
+        core.view = core.slot_view = view
         core.active = True
         self.left = self.began = None
 

@@ -21,7 +21,7 @@ from consensus.messages import (
 )
 from consensus.pbft.core import Core
 from consensus.pbft.future import FutureMessages
-from consensus.pbft.slot import COMMITTED, PRE_PREPARED, PREPARED, Slot
+from consensus.pbft.slot import COMMITTED, EMPTY, PRE_PREPARED, PREPARED, Slot
 from consensus.records import AcceptedRecord, PreparedRecord
 from consensus.types import Sequence
 
@@ -43,8 +43,9 @@ class NormalCase:
     def on_pre_prepare(self, message: PrePrepare) -> None:
         """Accept the primary's proposal if it is valid and the first one for its slot."""
         core = self.core
-        if message.sender != core.committee.primary(message.view) or message.sender == core.id:
-            core.refuse(message, "not-the-leader")
+        accepts = core.accepts_proposal  # refuses every flaw, unless a user has overridden it
+        is_out_of_turn = message.sender != core.committee.primary(message.view)
+        if message.sender == core.id or (is_out_of_turn and not accepts(message, "not-the-leader")):
             return
         in_active_view = core.active and message.view == core.view
         slot = core.slot(message.sequence) if in_active_view else None
@@ -52,20 +53,20 @@ class NormalCase:
         # batches could both be prepared.
         known = slot.pre_prepare if slot is not None else None
         if known is not None:
-            if known.digest != message.digest:
-                core.report("conflicting-pre-prepare", known.header, message.header)
-            return
+            if known.digest == message.digest:
+                return
+            core.report("conflicting-pre-prepare", known.header, message.header)
+            if not accepts(message, "second-proposal"):
+                return
         batch = message.batch
-        if batch is None or batch.digest != message.digest:
+        if batch is None or not core.accepts_batch(message, batch):
             return  # a relayed bare header must not displace the complete proposal
-        if len(batch.requests) > core.parameters.block_max_txs:
-            return
         # There is no slot for a proposal of another view, or outside the window. The window keeps a
         # Byzantine primary from filling the log with far-off sequence numbers.
         if slot is None:
             self._defer(message)
             return
-        if not core.authentic(message):
+        if not core.authentic(message) and not accepts(message, "bad-signature"):
             return
         self._compare_with_first(slot, message)
         # The slot may have been decided already, in an earlier view or by a peer's certificate.
@@ -73,17 +74,27 @@ class NormalCase:
             return
         # Without this check, a Byzantine primary could move the ledger's time far ahead. Clocks
         # differ between replicas, so the proposal is only postponed, not refused.
-        if self._is_ahead_of_clock(batch):
+        if self._is_ahead_of_clock(batch) and not accepts(message, "ahead-of-clock"):
             self._hold(message)
             return
         # The primary must not be able to invent requests in a client's name.
-        if not all(map(core.requests.known_authentic, batch.requests)):
+        is_forged = not all(map(core.requests.known_authentic, batch.requests))
+        if (is_forged and not accepts(message, "forged-request")) or not accepts(message, None):
             return
+        if known is not None:
+            self._withdraw_votes(slot, known)
         # Write before voting. A replica that forgot the proposal in a crash could vote for a
         # different one afterwards (rule 23).
         core.persist(AcceptedRecord(message))
         core.pool.mark_selected(batch.requests)
         self.accept(slot, message)
+
+    def _withdraw_votes(self, slot: Slot, first: PrePrepare) -> None:
+        """Make room for a second proposal, which a user's hook has accepted against the rules."""
+        slot.phase = EMPTY
+        slot.prepares.votes.pop(self.core.position, None)
+        slot.commits.votes.pop(self.core.position, None)
+        self.core.guard.withdraw_votes(first)
 
     def _compare_with_first(self, slot: Slot, proposal: PrePrepare) -> None:
         """Report a primary that follows a refused or postponed proposal with another (rule 33)."""

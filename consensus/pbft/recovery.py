@@ -8,10 +8,12 @@ The base class calls ``read`` for each record, then ``restore``, and then ``resu
 the state of one sequence number, and ``core.slot_view`` is the view that the slots belong to.
 """
 
-from typing import Any, Final
+from collections.abc import Mapping
+from typing import Any, ClassVar, Final
 
 from consensus.common import recovery
 from consensus.events import Boot
+from consensus.hooks import RecordKind
 from consensus.messages import NULL_BATCH, NULL_DIGEST, Batch, CommitCertificate, PrePrepare
 from consensus.pbft.core import Core
 from consensus.pbft.slot import Phase
@@ -27,6 +29,13 @@ def boot(core: Core, event: Boot) -> None:
 class Recovery(recovery.Recovery):
     """Restores views and slots from the vote log, and signs the votes that they imply again."""
 
+    KINDS: ClassVar[Mapping[type, RecordKind]] = {
+        **recovery.Recovery.KINDS,
+        AcceptedRecord: "vote",
+        PreparedRecord: "lock",
+        ViewChangeRecord: "view",
+        NewViewRecord: "view",
+    }
     core: Core
 
     def __init__(self, core: Core, log: tuple[Any, ...]) -> None:

@@ -65,20 +65,21 @@ class Agreement:
         core = self.core
         if not self.is_due(message) or message.view < core.view:
             return
-        if message.sender != core.proposer_in(message.view):
-            core.refuse(message, "not-the-leader")
+        accepts = core.accepts_proposal  # refuses every flaw, unless a user has overridden it
+        is_out_of_turn = message.sender != core.proposer_in(message.view)
+        if is_out_of_turn and not accepts(message, "not-the-leader"):
             return
-        known = self.current.proposal
-        if known is not None and message.view == core.view:
-            if known.digest != message.digest:
-                core.report("conflicting-proposal", known.header, message.header)
-            return
+        known = self.current.proposal if message.view == core.view else None
+        if known is not None:
+            if known.digest == message.digest:
+                return
+            core.report("conflicting-proposal", known.header, message.header)
+            if not accepts(message, "second-proposal"):
+                return
         batch = message.batch
-        if batch is None or batch.digest != message.digest:
-            return  # a relay stripped or replaced the block
-        if len(batch.requests) > core.parameters.block_max_txs:
-            return
-        if not core.authentic(message):
+        if batch is None or not core.accepts_batch(message, batch):
+            return  # a relay may have stripped or replaced the block
+        if not core.authentic(message) and not accepts(message, "bad-signature"):
             return
         if message.view == core.view:
             self._compare_with_first(message)
@@ -90,22 +91,46 @@ class Agreement:
             is_valid = core.accepts_certificate("new-view", message.changes, is_valid)
         if not is_valid:
             core.refuse(message, "invalid-certificate")
-        if not is_valid or core.schedule.rejects(batch):
+        if not is_valid or not self._accepts_time(message, batch):
             return
-        is_ahead = batch.time_us > core.clock_us + core.parameters.clock_drift_us
-        if is_ahead and core.options.max_clock_lead_us is None:
-            self._hold(message, batch)
-            return
-        if not all(core.requests.known_authentic(request) for request in batch.requests):
+        is_forged = not all(map(core.requests.known_authentic, batch.requests))
+        if (is_forged and not accepts(message, "forged-request")) or not accepts(message, None):
             return
         core.preexecution.execute(batch)
         # Write before voting, or a crash could make this replica vote for a second block in this
         # round.
         core.remember(AcceptedRecord(message))
-        core.gossip.relay(message)
+        if known is None:
+            core.gossip.relay(message)
+        else:  # If this were relayed, replicas would pass both proposals back and forth.
+            self._withdraw_votes(known)
         if message.view > core.view:
             core.rounds.enter(message.view)
         self.accept(message)
+
+    def _accepts_time(self, proposal: Proposal, batch: Batch) -> bool:
+        """Whether the block's time is acceptable now. A block that is ahead of the local clock is
+        postponed, or refused under the option ``max_clock_lead`` (rule 22)."""
+        core = self.core
+        accepts = core.accepts_proposal
+        if core.options.max_clock_lead_us is not None:
+            if core.schedule.is_too_soon(batch) and not accepts(proposal, "too-soon"):
+                return False
+            return not core.schedule.is_ahead(batch) or accepts(proposal, "ahead-of-clock")
+        is_ahead = batch.time_us > core.clock_us + core.parameters.clock_drift_us
+        if is_ahead and not accepts(proposal, "ahead-of-clock"):
+            self._hold(proposal, batch)
+            return False
+        return True
+
+    def _withdraw_votes(self, first: Proposal) -> None:
+        """Make room for a second proposal, which a user's hook has accepted against the rules."""
+        core, current = self.core, self.current
+        if current.prepared is not None and current.prepared.view == first.view:
+            current.prepared = None
+        current.prepares.votes.pop(core.position, None)
+        current.commits[first.view].votes.pop(core.position, None)
+        core.guard.withdraw_votes(first)
 
     def _compare_with_first(self, proposal: Proposal) -> None:
         """Report a proposer that sends two different proposals in one round, even if the first was

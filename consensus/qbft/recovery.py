@@ -9,25 +9,39 @@ QBFT's height and round are called ``sequence`` and ``view`` in the messages, an
 refer to this package's README.md.
 """
 
-from typing import Any, Final
+from collections.abc import Mapping
+from typing import Any, ClassVar, Final
 
 from consensus.common import recovery
 from consensus.events import Boot
+from consensus.hooks import RecordKind
 from consensus.messages import Statement
 from consensus.qbft.core import Core
 from consensus.qbft.height import Height, Prepared
-from consensus.qbft.messages import Commit, Prepare, Seals
+from consensus.qbft.messages import Commit, Prepare, Proposal, Seals
 from consensus.qbft.records import AcceptedRecord, DecidedRecord, PreparedRecord, RoundChangeRecord
-from consensus.types import Sequence
+from consensus.types import Digest, Sequence, View
 
 
 class Recovery(recovery.Recovery):
     """Restores the highest height in the vote log, and its round."""
 
+    KINDS: ClassVar[Mapping[type, RecordKind]] = {
+        **recovery.Recovery.KINDS,
+        AcceptedRecord: "vote",
+        PreparedRecord: "lock",
+        RoundChangeRecord: "view",
+    }
     core: Core
 
-    def __init__(self, core: Core) -> None:
+    def __init__(self, core: Core, log: tuple[Any, ...]) -> None:
         self.core = core
+        self._proposals: Final[dict[tuple[View, Sequence, Digest], Proposal]] = {}
+        """All logged proposals. A prepared block needs its own, even if a hook skips the vote."""
+        for record in log:
+            if isinstance(record, AcceptedRecord):
+                proposal = record.proposal
+                self._proposals[proposal.view, proposal.sequence, proposal.digest] = proposal
         self._heights: Final[dict[Sequence, Height]] = {}
         """The heights in the log. A replica that lost blocks may have logged them out of order."""
 
@@ -47,10 +61,9 @@ class Recovery(recovery.Recovery):
                 self._signed(Prepare, proposal)
             case PreparedRecord(prepares):
                 vote = prepares[0]
-                height = self._height(vote.sequence)
-                accepted = height.accepted_in(vote.view)
+                accepted = self._proposals.get((vote.view, vote.sequence, vote.digest))
                 assert accepted is not None, "what is prepared was accepted before"
-                height.prepared = Prepared(accepted, prepares)
+                self._height(vote.sequence).prepared = Prepared(accepted, prepares)
                 self._signed(Commit, vote)
             case RoundChangeRecord(change):
                 height = self._height(change.sequence)

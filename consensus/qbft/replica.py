@@ -83,7 +83,7 @@ class Replica(replica.Replica):
         )
 
     def boot(self, event: Boot) -> None:
-        Recovery(self.core).boot(event)
+        Recovery(self.core, event.log).boot(event)
 
     def promises(self) -> Promises:
         """The state that a boot must restore once the writes so far are durable."""

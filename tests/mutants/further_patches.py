@@ -104,9 +104,9 @@ def any_time() -> Patch:
 def view_survives_epoch() -> Patch:
     """The new committee goes on in the view of the old one."""
 
-    def enter(self: Membership, committee: Committee) -> None:
+    def enter(self: Membership, *arguments: object) -> None:
         view = self.core.view
-        original(self, committee)
+        original(self, *arguments)
         self.core.view = self.core.slot_view = view
 
     original = Membership.enter

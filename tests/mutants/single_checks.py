@@ -89,14 +89,7 @@ _ROWS: Final[tuple[Row, ...]] = (
     (
         "anybody may propose",
         "agreement",
-        (
-            (
-                NormalCase,
-                "on_pre_prepare",
-                "message.sender != core.committee.primary(message.view) or ",
-                "",
-            ),
-        ),
+        ((NormalCase, "on_pre_prepare", _OUT_OF_TURN, "False"),),
     ),
     (
         "a NEW-VIEW may hold proposals of another view",

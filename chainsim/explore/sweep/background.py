@@ -32,6 +32,7 @@ REASONS: Final[dict[Refusal, str]] = {
     "bad-signature": "a signature was invalid",
     "forged-request": "the client's signature was invalid",
     "uncounted-vote": "its `counts_vote` returned False",
+    "unaccepted-proposal": "its `accepts_proposal` returned False",
     "invalid-certificate": "it did not accept a certificate",
 }
 

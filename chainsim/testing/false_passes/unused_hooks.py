@@ -13,7 +13,15 @@ from typing import Final
 from scenarios.errors import typo_hint
 from scenarios.support.signatures import signature_of
 
-HOOKS: Final = ("before_signing", "before_replying", "counts_vote", "accepts_certificate")
+HOOKS: Final = (
+    "before_signing",
+    "before_replying",
+    "counts_vote",
+    "accepts_certificate",
+    "accepts_proposal",
+    "before_entering_epoch",
+    "restores_record",
+)
 
 
 def unused_hooks(variant: type) -> Iterator[str]:
