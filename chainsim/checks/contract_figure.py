@@ -11,6 +11,8 @@ from scenarios.tables.metrics import OPERATORS
 
 SHOWN_DIGITS: Final = 4
 """A rounded value keeps this many significant digits, and at least two decimals."""
+MONEY_PLACES: Final = 8
+"""Money with at most this many decimals is not rounded, since its last unit can be the finding."""
 
 
 class ContractFigure(msgspec.Struct, frozen=True, kw_only=True):
@@ -40,6 +42,8 @@ class ContractFigure(msgspec.Struct, frozen=True, kw_only=True):
         if self.kind == "duration":
             return ("-" if value < 0 else "") + seconds(int(abs(value)))
         places = max(2, SHOWN_DIGITS - 1 - value.adjusted())
+        if self.kind == "money" and not value.scaleb(MONEY_PLACES) % 1:
+            places = MONEY_PLACES
         whole, _, fraction = f"{value:,.{places}f}".partition(".")
         if (fraction := fraction.rstrip("0")) and self.kind == "money":
             fraction = fraction.ljust(2, "0")

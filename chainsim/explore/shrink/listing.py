@@ -10,6 +10,7 @@ did.
 
 import shutil
 from collections.abc import Iterator, Mapping
+from operator import itemgetter
 from typing import Any, Final
 
 from msgspec import inspect
@@ -25,6 +26,7 @@ from scenarios.schema import Scenario
 from scenarios.syntax.toml_writer import to_document, to_inline_toml
 from scenarios.values.money import Amount, parse_amount
 from scenarios.values.units import show_duration
+from scenarios.verbs.spec import Verb
 from scenarios.workload.bodies import convert_fields, unit_of
 from scenarios.workload.script import Script, Step
 from scenarios.workload.verbs import Verbs
@@ -73,6 +75,18 @@ def fault_lines(scenario: Scenario) -> list[str]:
     return [line.rstrip() for line in align_columns(rows)] + _omitted_line(len(scenario.faults))
 
 
+def _verbs_in_order(scenario: Scenario) -> list[Verb]:
+    """The verbs of all lists, by time. One without a time stays behind its predecessor."""
+    timed = []
+    for workload in scenario.workload:
+        if isinstance(workload, Verbs):
+            at_us = 0
+            for verb in workload.steps:
+                at_us = at_us if verb.at is None else verb.at
+                timed.append((at_us, verb))
+    return [verb for _, verb in sorted(timed, key=itemgetter(0))]
+
+
 def step_lines(scenario: Scenario) -> list[str]:
     """Time, sender, type and main fields of the first ``MAX_LINES`` steps, in time order."""
     scripts = [workload for workload in scenario.workload if isinstance(workload, Script)]
@@ -97,12 +111,7 @@ def step_lines(scenario: Scenario) -> list[str]:
         for line in align_columns([(time.rjust(time_width), *rest) for time, *rest in rows])
     ]
     # Verbs are actions such as ``pay``, which stand for one or more transactions.
-    verbs = [
-        verb
-        for workload in scenario.workload
-        if isinstance(workload, Verbs)
-        for verb in workload.steps
-    ]
+    verbs = _verbs_in_order(scenario)
     for verb in verbs[: MAX_LINES - len(lines)]:
         time = "next" if verb.at is None else show_duration(verb.at)
         caller = f" by {verb.by}" if verb.call else ""

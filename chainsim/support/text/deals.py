@@ -91,4 +91,6 @@ def deal_line(
         line += f" at {price:,f}"
     if deal.tax:
         line += f", less {units.text(deal.tax, deal.currency)} of tax"
+    if deal.contract:
+        line += f", through {deal.contract}"
     return sanitise_line(line)

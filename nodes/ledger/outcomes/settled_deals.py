@@ -44,6 +44,8 @@ class SettledDeal(msgspec.Struct, frozen=True, gc=False):
     tax: int = 0
     orderer: str = ""
     """For an allotment or a buy-back: the account from which the investor paid or delivered."""
+    contract: str = ""
+    """The user's contract that made the deal, if any."""
 
 
 def settled_deals(
@@ -97,10 +99,11 @@ def contract_deals(data: Mapping[str, str]) -> Iterator[SettledDeal]:
         # Nothing changes if a hold begins or is released, or if an account deals with itself.
         if changed := {holding: delta for holding, delta in changes.items() if delta}:
             goods = first.source, first.target, first.asset, first.amount
+            maker = movement.contract
             if movement.kind == "trade":
-                yield SettledDeal("trade", *goods, changed, last.asset, last.amount)
+                yield SettledDeal("trade", *goods, changed, last.asset, last.amount, contract=maker)
             else:
-                yield SettledDeal("transfer", *goods, changed)
+                yield SettledDeal("transfer", *goods, changed, contract=maker)
 
 
 def _net_changes(postings: Iterable[Posting]) -> dict[tuple[str, str], int]:

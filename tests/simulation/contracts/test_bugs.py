@@ -10,6 +10,7 @@ import chainsim
 from chainsim.cli.common import own_protocol
 from chainsim.explore.shrink.passes import spelt_out
 from chainsim.explore.sweep.ledger_run import run_on_ledger
+from chainsim.report.wording.outcome.alarms import holdings
 from chainsim.runs.build import build
 from chainsim.runs.users_code.users_errors import attach_error_origin
 from chainsim.testing import cluster
@@ -46,6 +47,7 @@ def test_a_false_invariant_violates_safety_once_and_names_the_calls():
     [check] = [check for check in run.summary.checks if check.findings]
     assert (run.exit_code, check.name, len(check.findings)) == (3, "contracts", 1)
     assert "tally.is_small is false after tally.add(n=3) by ash, tally.add(n=4)" in check.detail
+    assert holdings(run.summary).endswith("only the contract knows who should have been paid")
 
 
 def test_a_false_invariant_fails_the_kit_and_a_run_of_the_ledger_alone():

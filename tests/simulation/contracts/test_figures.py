@@ -144,3 +144,8 @@ def test_sampling_is_bounded_and_covers_the_whole_run():
 )
 def test_a_value_is_rounded_without_losing_a_small_one(value, text):
     assert str(ContractFigure(value=Decimal(value))) == text
+
+
+@pytest.mark.parametrize(("value", "text"), [("12.999", "12.999"), ("3.333333333", "3.333")])
+def test_money_is_rounded_only_if_no_asset_has_so_many_decimals(value, text):
+    assert str(ContractFigure(kind="money", unit="oz", value=Decimal(value))) == f"{text} oz"

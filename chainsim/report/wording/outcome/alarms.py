@@ -199,6 +199,8 @@ def holdings(summary: RunSummary) -> str:
         return "whether holdings are correct could not be judged"
     if wrong:
         return "all holdings add up, though a rule for them was broken"
+    if any(check.name == "contracts" for check in _failures(summary)):
+        return "the books add up, but only the contract knows who should have been paid"
     if summary.shortfalls:  # The checks see only the ledger, and not what backs its tokens.
         return "the books add up, but a vault reported a shortfall"
     if summary.money.escapes:
