@@ -36,6 +36,11 @@ class Effect(msgspec.Struct, frozen=True):
     """Base class of the actions that a node asks its host to perform, such as sending."""
 
 
+def timer_name(key: TimerKey | str) -> str:
+    """A timer's key as text. A user's variant of a protocol may have a plain string as a key."""
+    return key if isinstance(key, str) else ":".join(map(str, key))
+
+
 class Send(Effect, frozen=True):
     """Send ``message`` to one node."""
 

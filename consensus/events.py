@@ -47,6 +47,9 @@ class TimerFired(Event, frozen=True):
     replaced."""
 
     key: TimerKey
+    forced: str = ""
+    """If a fault made the timer expire early, the name by which it chose the timer. A replica that
+    keeps deadlines of its own should then act as if that deadline had passed."""
 
 
 class LinkChanged(Event, frozen=True):

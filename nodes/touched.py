@@ -23,6 +23,7 @@ BROKEN: Final = "connections reset or refused"
 STOPPED: Final = "processes stopped"
 STARTED: Final = "processes started"
 ASKED: Final = "validators asked"  # to start a view change
+FIRED: Final = "timers fired early"
 SLOWED: Final = "tasks slowed"
 SLOW_FSYNCS: Final = "fsyncs slowed"
 LOST_WRITES: Final = "writes lost"

@@ -27,17 +27,19 @@ from chainsim.simulation.environment import Environment
 from chainsim.simulation.host_base import HostBase, NodeSpec
 from chainsim.simulation.outbox import Outbox
 from chainsim.simulation.scheduler import DISK, INSTANCE_SHIFT, MESSAGE, NEVER_US
-from chainsim.simulation.timers import Timers
+from chainsim.simulation.timers import NamedTimer, Timers
 from chainsim.trace.records import VIEW_CHANGE_REQUESTED, Arrived, Inconsistent, Worked
 from consensus import effects as do
-from consensus.effects import Compute, TimerKey
+from consensus.effects import Compute, TimerKey, timer_name
 from consensus.events import Event, KeyLost, LeaveView, LinkChanged, Receive, Submit, TimerFired
 from consensus.messages import Message, Request
+from consensus.protocol import completed
 from nodes.entry import AddressedRequest, EntryRequest
 from nodes.node import Node
 from nodes.proof_server import QUESTIONS
-from nodes.touched import ASKED, SLOWED, Touched
+from nodes.touched import ASKED, FIRED, SLOWED, Touched
 from nodes.validator import Validator
+from scenarios.faults.primitives import Expire
 from scenarios.support.rng import PPM
 
 OF_CLIENTS: Final = frozenset((Request, EntryRequest, AddressedRequest, *QUESTIONS))
@@ -203,7 +205,7 @@ class Processor(HostBase):
             for what in self.violations(self.timers.ids):
                 self._world.recorder.detail(Inconsistent(now_us, self.id, what))
 
-    def _fire(self, now_us: int, key: TimerKey) -> None:
+    def _fire(self, now_us: int, key: TimerKey, forced: str = "") -> None:
         if now_us != self._fired_us:
             self._fired_us, self._firings = now_us, 0
             self.inspect(now_us)
@@ -215,8 +217,46 @@ class Processor(HostBase):
         self.outbox.emit(now_us, key)
         self._world.faults.happened(now_us, "timer-fired", self)
         # A fault that waited for this timer may just have killed the process.
-        if self.incarnation == incarnation:
+        if self.incarnation != incarnation:
+            return
+        if forced:
+            self._handle_forced(now_us, TimerFired(self.local(now_us), key, forced))
+        else:
             self._work(now_us, TimerFired(self.local(now_us), key))
+
+    def named_timers(self) -> dict[str, NamedTimer]:
+        """The running timers of a validator's replica, by the names that tests and faults use."""
+        if not isinstance(self.node, Validator):
+            return {}
+        replica = completed(self.node.replica)
+        attackers_keys = self._world.faults.attackers_timers(self)
+        named = {}
+        for key in self.timers.ids:
+            if key not in attackers_keys:
+                for name, further_us in replica.timer_names(key).items():
+                    named[name] = NamedTimer(key, further_us)
+        return named
+
+    def force_timer(self, now_us: int, event_id: int, order: tuple[str, Touched]) -> None:
+        """For a fault: expire a timer as soon as the CPU is free, if it is running then. ``order``
+        is the timer's name and the fault's counters."""
+        name, touched = order
+        if self.node is not None and self.busy_until_us > now_us:
+            self._queue_own(now_us, (Expire, event_id, order))
+        elif timer := self.named_timers().get(name):
+            touched.add(FIRED)
+            self._fire(now_us, timer.key, name)
+        elif running := ", ".join(sorted(self.named_timers())):
+            touched.why = f"the timer {name} was not running; running: {running}"
+
+    def _handle_forced(self, now_us: int, event: TimerFired) -> None:
+        """Handle an early timer. If it starts a view change, tell the checks that a fault did."""
+        request = self._view_request(cause=timer_name(event.key))
+        effects = self.handler(event)
+        milestones = (effect.event for effect in effects if type(effect) is do.Milestone)
+        if "view-change-started" in milestones:
+            effects = [request, *effects]
+        self._finish(now_us, effects)
 
     def request_view_change(self, now_us: int, event_id: int, touched: Touched) -> None:
         """For a fault: make a voting validator start a view change as soon as its CPU is free."""
@@ -230,11 +270,15 @@ class Processor(HostBase):
             self._leave_view(now_us)
 
     def _leave_view(self, now_us: int) -> None:
-        assert isinstance(self.node, Validator)
-        replica = self.node.replica
-        request = do.Milestone(VIEW_CHANGE_REQUESTED, replica.view + 1, replica.executed)
+        request = self._view_request()
         effects = self.handler(LeaveView(self.local(now_us), request.view))
         self._finish(now_us, [request, *effects])
+
+    def _view_request(self, cause: str = "") -> do.Milestone:
+        """The milestone which records that a fault sends the validator to its next view."""
+        assert isinstance(self.node, Validator)
+        replica = self.node.replica
+        return do.Milestone(VIEW_CHANGE_REQUESTED, replica.view + 1, replica.executed, cause=cause)
 
     def _queue_message(self, now_us: int, event_id: int, message: Message) -> None:
         if self.node is None:
@@ -389,6 +433,8 @@ class Processor(HostBase):
             self.link_changed(now_us, *payload)
         elif action is LeaveView:
             self._leave_view(now_us)
+        elif action is Expire:
+            self.force_timer(now_us, event_id, payload)
         elif self.timers.runs(payload, event_id):  # it may have been cancelled while it waited
             self.ingress.grant_turns()  # lets one message of each client overtake consensus traffic
             self._fire(now_us, payload)

@@ -290,6 +290,15 @@ class Skipper:
     def is_suspended(self) -> bool:
         return self._suspension is not None
 
+    def time_left_us(self, host: SimHost, key: TimerKey) -> int:
+        """The time until a running timer expires. A suspended timer stands still."""
+        since_us = self._world.now_us
+        if self._suspension is not None:
+            idle = self._suspension.last.declared.get(host)
+            if idle is not None and key in idle.timers:
+                since_us = self._suspension.last.at_us
+        return max(0, host.timers.due_us[key] - since_us)
+
     def next_event_us(self) -> int | None:
         """The time of the next event, which ends the skipping of idle time; None if unknown."""
         assert self._suspension is not None

@@ -1,12 +1,21 @@
 """The timers of one simulated machine, which follow its clock even if a fault makes that drift."""
 
-from typing import Final
+from typing import Final, NamedTuple
 
 import nodes.host
 from chainsim.simulation.devices.clock import RIGHT, Clock
 from chainsim.simulation.host_base import HostBase
 from chainsim.simulation.scheduler import TIMER, Action
 from consensus.effects import TimerKey
+
+
+class NamedTimer(NamedTuple):
+    """A wait that a test or a fault can name."""
+
+    key: TimerKey
+    """The running timer that the wait depends on."""
+    further_us: int
+    """The time by which the wait outlasts that timer, which may be only its first stage."""
 
 
 class Timers(nodes.host.Timers):

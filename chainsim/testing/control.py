@@ -46,8 +46,8 @@ from chainsim.testing.false_passes import used_clusters
 from chainsim.testing.false_passes.oversights import Oversight, Oversights, Review
 from chainsim.testing.false_passes.unfinished import Wait, claims_progress, provisionally
 from chainsim.testing.operations.fault_operations import Injected
-from chainsim.testing.operations.message_rules import MessageRules
 from chainsim.testing.operations.queries import Readings
+from chainsim.testing.operations.timer_operations import TimerOperations
 from chainsim.testing.parties.party import SimulatedParty
 from chainsim.testing.parties.pending import Pending, PendingTransaction, SeveralPending
 from chainsim.testing.parties.session import Controls, PartySession
@@ -67,6 +67,7 @@ _GROUPS: Final = {
     "business": ("party", "submit"),
     "faults": ("crash", "restart", "isolate", "partition", "byzantine", "fault", "heal"),
     "leaders": ("change_view",),
+    "timers": ("timers", "fire"),
     "messages": ("drop", "delay", "hold", "mangle"),
     "time": ("run", "run_for", "run_until", "settle"),
     "checks": ("always", "check", "reproduces", "result"),
@@ -91,7 +92,7 @@ class NotReached(ClusterFailure):
     """A wait timed out, or a named check saw no block or event to judge; the message says why."""
 
 
-class Cluster(MessageRules):
+class Cluster(TimerOperations):
     """A simulated network under a test's control; create one with ``chainsim.testing.cluster``."""
 
     _MEMOISES = False

@@ -1,4 +1,4 @@
-"""Tells when a QBFT-style round begins that the fault ``change-view`` has asked for.
+"""Tells when a QBFT-style round begins that a fault, such as ``change-view``, has asked for.
 
 A replica records that it has entered a round only when it accepts a proposal. After a time-out, a
 proposal follows at once, because work waits. After a requested change, there may be nothing to

@@ -21,7 +21,7 @@ from consensus.common.membership import Membership
 from consensus.common.requests import FORWARD
 from consensus.common.self_checks.containers import Bound, LedgerFacts, bounds
 from consensus.common.state_transfer import TRANSFER, StateTransfer
-from consensus.effects import Effect
+from consensus.effects import Effect, TimerKey, timer_name
 from consensus.errors import ConfigurationError
 from consensus.events import Boot, Event, Executed, Installed, LeaveView, Receive, TimerFired
 from consensus.hooks import Epoch, EpochPath, ProposalFlaw, RecordKind
@@ -175,6 +175,15 @@ class Replica(ABC):
         """Start a change to ``view``; needed only with ``Declaration.leaves_on_request``."""
         raise NotImplementedError
 
+    def timer_names(self, key: TimerKey) -> dict[str, int]:
+        """Name a running timer for tests and faults (``FullProtocol.timer_names``)."""
+        return {timer_name(key): 0}
+
+    def _expire_early(self, key: TimerKey) -> None:
+        """Handle a timer that a fault has cut short. A protocol overrides this for the timers whose
+        handlers would look at the clock, and only wait again."""
+        self._timers[key[0]]()
+
     @abstractmethod
     def held(self) -> dict[str, int]:
         """Peak size of each buffer for early messages, by name (rule 32)."""
@@ -289,7 +298,10 @@ class Replica(ABC):
                         f"the shipped replica has no timer {key!r}: in your handle, answer a "
                         f"TimerFired with event.key == {key!r}, and don't pass it to super()"
                     )
-                self._timers[key[0]]()
+                if event.forced:  # type: ignore[attr-defined]
+                    self._expire_early(key)
+                else:
+                    self._timers[key[0]]()
             elif kind is Executed:
                 self.on_executed(event)  # type: ignore[arg-type]
             elif kind is Boot:

@@ -142,6 +142,11 @@ class Proposer:
         self._batch_armed = False
         self.propose_soon()
 
+    def end_interval(self) -> None:
+        """Propose as if the block interval had passed."""
+        self._last_proposal_us = None
+        self.batch_timer_fired()
+
     def _propose(self) -> None:
         """Propose batches until the requests run out, the window is full or flow control stops."""
         core = self.core

@@ -122,6 +122,14 @@ class Replica(replica.Replica):
     def leave_view(self, view: View) -> None:
         self.core.views.start(view, Cause.REQUESTED.text())
 
+    def _expire_early(self, key: TimerKey) -> None:
+        if key == REQUEST:
+            self.core.timeouts.request_timer_fired(is_forced=True)
+        elif key == BATCH:
+            self.core.proposer.end_interval()
+        else:
+            super()._expire_early(key)
+
     def held(self) -> dict[str, int]:
         """Peak sizes of the log (``slots``), and of the per-sender buffers for later views
         (``future``) and for the next epoch (``early``); see rule 32."""

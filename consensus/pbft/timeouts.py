@@ -185,15 +185,17 @@ class Timeouts:
         self._disarm_if_idle(cancel=True)
         self.stop_new_view()
 
-    def request_timer_fired(self) -> None:
-        """Leave the view if a deadline has passed, else wait for the next one."""
+    def request_timer_fired(self, *, is_forced: bool = False) -> None:
+        """Leave the view if a deadline has passed, else wait for the next one. If a fault has
+        forced the expiry, the earliest deadline counts as passed."""
         core = self.core
         self._armed = False
         if not core.active or not self._deadlines:
             return
-        self._extend_overdue()
+        if not is_forced:
+            self._extend_overdue()
         client, (number, due) = next(iter(self._deadlines.items()))
-        if due > core.now_us:
+        if due > core.now_us and not is_forced:
             self._arm()
             return
         if client != FILL and self._forgives(client, number):

@@ -102,6 +102,15 @@ class Replica(replica.Replica):
     def leave_view(self, view: View) -> None:
         self.core.rounds.leave(view, Cause.REQUESTED.text())
 
+    def timer_names(self, key: TimerKey) -> dict[str, int]:
+        return {"round": 0} if key == ROUND else super().timer_names(key)
+
+    def _expire_early(self, key: TimerKey) -> None:
+        if key == BLOCK:
+            self.core.proposer.end_interval()
+        else:
+            super()._expire_early(key)
+
     def idle(self, now_us: int) -> Idle | None:
         """Describe the periodic activity, which includes a capped round that awaits a quorum."""
         core, idle = self.core, super().idle(now_us)

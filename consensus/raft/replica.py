@@ -9,7 +9,7 @@ from typing import ClassVar, Final
 from consensus.common.submitter import RESUBMIT, Submitter
 from consensus.declaration import Declaration
 from consensus.declaring.opaque import OpaqueDeclaration
-from consensus.effects import Effect, SetTimer, TimerKey
+from consensus.effects import Effect, SetTimer, TimerKey, timer_name
 from consensus.events import Boot, Event, Executed, LinkChanged, Receive, TimerFired
 from consensus.idle import Idle
 from consensus.messages import Batch, Message, Request
@@ -105,6 +105,8 @@ class Replica:
                 self._on_rpc(rpc)
             case Receive(message=Request() as request):
                 core.effects.extend(self._requests.add(request))
+            case TimerFired(forced="election"):
+                self._election.start()  # even if the lease, its first stage, has not run out
             case TimerFired(key=key):
                 self._on_timer(event.now_us, key)
             case Executed(sequence=index):
@@ -210,6 +212,18 @@ class Replica:
             return None
         state = self._followed, core.commit_index, repr(self._leader.progress)
         return Idle(state=state, timers=timers, period_us=period_us)
+
+    def timer_names(self, key: TimerKey) -> dict[str, int]:
+        """Name a running timer for tests and faults. ``ELECTION`` has a job for each role, and a
+        follower's election time-out begins with its leader's lease (rule 8)."""
+        core = self.core
+        if key[0] == SYNCED:
+            return {}
+        if key == ELECTION and core.role is Role.LEADER:
+            return {"check-quorum": 0}
+        if key == ELECTION and core.leader:
+            return {"lease": 0, "election": core.election_timeout_us() - core.timeout_us}
+        return {timer_name(key): 0}
 
     def inside(self, _most: int) -> Iterator[tuple[str, str]]:
         """(label, text) rows for the dashboard: the role, the log, and a leader's followers."""

@@ -136,6 +136,17 @@ class Leave(OnNodes, frozen=True, kw_only=True):
         return "a real validator can't be told to leave its view"
 
 
+class Expire(OnNodes, frozen=True, kw_only=True):
+    """Makes the running timer with the name ``timer`` expire at each validator among ``nodes``."""
+
+    IDLE = "no validator that it hit had that timer running"
+
+    timer: str
+
+    def simulated_only(self) -> str:
+        return "the timers of a real validator can't be fired from outside"
+
+
 class Miscalculate(OnNodes, frozen=True, kw_only=True):
     """Makes each validator among ``nodes`` err in the next block that moves money."""
 

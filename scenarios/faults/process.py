@@ -1,4 +1,4 @@
-"""Faults of a node's process: it is down, frozen or slow, miscalculates, or leaves its view.
+"""Faults of a node's process: it is down, frozen or slow, miscalculates, or times out early.
 
 Each class is one ``kind`` of a scenario's ``[[faults]]``. ``scenarios.faults.base`` explains the
 class variables, and ``primitives()`` returns the basic actions that the simulator carries out.
@@ -9,7 +9,7 @@ from typing import Final, Literal
 from consensus.declaration import Declaration
 from scenarios.faults.base import NodeFault
 from scenarios.faults.effects import Effect, Slowdown
-from scenarios.faults.primitives import Down, Freeze, Leave, Miscalculate, Primitive, Slow
+from scenarios.faults.primitives import Down, Expire, Freeze, Leave, Miscalculate, Primitive, Slow
 from scenarios.values.units import Duration, Factor
 
 DOWNTIME_US = 100_000
@@ -163,7 +163,24 @@ class Diverge(NodeFault, frozen=True, kw_only=True, tag="diverge"):
         return (Miscalculate(nodes=self.selectors()),)
 
 
-class ChangeView(NodeFault, frozen=True, kw_only=True, tag="change-view"):
+class Prompt(NodeFault, frozen=True, kw_only=True):
+    """Base class of the faults that hand an honest validator one event, and take no time."""
+
+    STEADY = True
+    SUDDEN = True
+    WHY_NO_SITES = "reaches a validator wherever it runs"
+
+    def length_us(self) -> int | None:
+        return 1  # the shortest possible length
+
+    def check(self) -> None:
+        if self.for_ is not None:
+            raise ValueError(f"{self.kind} takes no time; remove the field `for`")
+        if self.until is not None and self.every is None:
+            raise ValueError(f"{self.kind} takes `until` only with `every`")
+
+
+class ChangeView(Prompt, frozen=True, kw_only=True, tag="change-view"):
     """An honest validator calls for its next view, without waiting for a time-out.
 
     Under QBFT it calls for its next round. Without ``node``, all validators call. The others follow
@@ -176,18 +193,6 @@ class ChangeView(NodeFault, frozen=True, kw_only=True, tag="change-view"):
     """
 
     PHRASE = "{who} {was} told to call for another leader"
-    STEADY = True
-    SUDDEN = True
-    WHY_NO_SITES = "reaches a validator wherever it runs"
-
-    def length_us(self) -> int | None:
-        return 1  # The call takes no time, so the fault gets the shortest possible length.
-
-    def check(self) -> None:
-        if self.for_ is not None:
-            raise ValueError("change-view takes no time; remove the field `for`")
-        if self.until is not None and self.every is None:
-            raise ValueError("change-view takes `until` only with `every`")
 
     def check_messages(self, protocol: Declaration) -> None:
         if not protocol.leaves_on_request:
@@ -200,4 +205,25 @@ class ChangeView(NodeFault, frozen=True, kw_only=True, tag="change-view"):
         return (Leave(nodes=self.selectors()),)
 
 
-FAMILY: Final = (Crash, Restart, Pause, SlowCpu, LateStart, Diverge, ChangeView)
+class FireTimer(Prompt, frozen=True, kw_only=True, tag="fire-timer"):
+    """One running timer of a validator expires early.
+
+    Its clock and its other timers don't move, and it stays honest. A paused validator handles the
+    timer when it continues. The checks excuse only the timing of what follows. The fault works
+    under every protocol, but only in simulation.
+    """
+
+    PHRASE = "{who} had a timer expire early"
+
+    timer: str
+    """The timer's name. PBFT leaves a view on ``request`` or ``new-view``, and QBFT on ``round``;
+    these run only while work waits, and ``request`` only where a client's request has arrived. Both
+    also have ``batch``, ``forward``, ``status`` and ``transfer``. Raft has ``election``, ``lease``,
+    ``heartbeat``, ``check-quorum``, ``batch`` and ``resubmit``. Your own protocol's timers have the
+    names that it sets."""
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        return (Expire(nodes=self.selectors(), timer=self.timer),)
+
+
+FAMILY: Final = (Crash, Restart, Pause, SlowCpu, LateStart, Diverge, ChangeView, FireTimer)

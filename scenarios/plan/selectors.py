@@ -6,7 +6,7 @@ from scenarios.derived_facts import seats
 from scenarios.faults import Fault, NodeFault
 from scenarios.faults.base import LineFault
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.faults.process import ChangeView, Diverge
+from scenarios.faults.process import Diverge, Prompt
 from scenarios.market.node_groups import ALL_VALIDATORS, OWNER, group_selectors, owner_of
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.newcomers import all_ledger_nodes, governance_verbs, newcomers
@@ -66,7 +66,7 @@ def _nodes_hit(scenario: Scenario, fault: Fault, selector: str) -> list[str]:
     if isinstance(fault, ByzantineFault):
         possible = corruptible_nodes(scenario)
         ids = [id_ for id_ in ids if id_ in possible] or ids
-    elif selector != ALL_VALIDATORS and not isinstance(fault, Diverge | ChangeView):
+    elif selector != ALL_VALIDATORS and not isinstance(fault, Diverge | Prompt):
         parties = {*client_parties(scenario).values(), *newcomers(scenario).parties}
         ids += [client_id(id_, ids) for id_ in ids if id_ in parties]
     return ids or [selector]

@@ -77,6 +77,8 @@ def site_market(
         market["faults"].append(_outsider(Stream(seed, "sites/outsider")))
     if has_view_change and protocol != "raft":
         market["faults"].append(_view_change(Stream(seed, "sites/change-view"), market))
+    if has_view_change:
+        market["faults"].append(_early_timer(Stream(seed, "sites/fire-timer"), protocol))
     if seed % 2:
         market["expect"]["checks"] = ["tests.own_checks:Bookkeeper"]
     if seed % 4 < 2:
@@ -317,6 +319,19 @@ def _view_change(draw: Stream, market: Table) -> Table:
     ids = [validator["id"] for validator in market["validators"]]
     nodes = draw.sample(ids, draw.pick((1, 2, len(ids))))
     return {"kind": "change-view", "nodes": nodes, "at": f"{draw.between(OPENS, CLOSES - 10)}m"}
+
+
+def _early_timer(draw: Stream, protocol: str) -> Table:
+    """A timer that expires early at all validators; one that ends a view, once it is running."""
+    if protocol == "raft":
+        timer = draw.pick(("election", "lease", "heartbeat"))
+    else:
+        timer = "request" if protocol == "pbft" else "round"
+    when = {
+        "event": "committed" if protocol == "raft" else "prepared",
+        "count": draw.between(1, 40),
+    }
+    return {"kind": "fire-timer", "node": "all", "timer": timer, "when": when}
 
 
 def _outsider(draw: Stream) -> Table:

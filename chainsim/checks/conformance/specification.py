@@ -228,7 +228,7 @@ class FollowsSpecification(Check):
         elif event == "committed":
             fault = rules.commits(node, record.view, sequence, record.digest)
             self._judge(record, sequence, fault)
-        elif event == VIEW_CHANGE_REQUESTED:
+        elif event == VIEW_CHANGE_REQUESTED and not record.cause:  # a timer has its own record
             rules.timer(node, "request")  # to the rules, this is an early time-out
         elif event == "view-change-started":
             self._judge(record, sequence, rules.leaves(node, record.view))

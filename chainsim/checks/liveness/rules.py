@@ -52,9 +52,10 @@ class ChangeRules(LivenessRules):
         super().__init__(cluster, bound)
         self._pending: Final = pending
 
-    def objection(self, record: Reached, last: Record | None) -> Words:
+    def objection(self, record: Reached, last: Record | None, *, is_forced: bool) -> Words:
         """Explain why a view change has no valid cause; empty if it has one. ``last`` is the
-        validator's preceding event."""
+        validator's preceding event. ``is_forced`` says that ``last`` is a timer that a fault has
+        cut short, so that its length proves nothing."""
         raise NotImplementedError
 
     def forget(self, last: Sequence) -> None:

@@ -4,7 +4,9 @@ The valid causes (PBFT rules 15 and 18 to 20) are: its timer expired after execu
 waited for a whole time-out in this view; the view's primary misbehaved; or f+1 others have left the
 view. So neither invalid requests nor Byzantine clients and non-leaders can force a view change (as
 one VIEW-CHANGE could in the blockchain FISCO-BCOS, issue 2211). A scenario's fault ``change-view``,
-an operator's request, justifies one change at each validator that it reaches.
+an operator's request, justifies one change at each validator that it reaches. The fault
+``fire-timer`` excuses only that a timer was early: it must still be a timer that ends a view, and
+work must have been waiting.
 
 This module follows the trace. The causes are judged in ``view_causes.py`` for PBFT, and in
 ``round_changes.py`` for QBFT.
@@ -30,7 +32,7 @@ from chainsim.trace.records import (
     Signed,
     TimerExpired,
 )
-from consensus.types import NodeId, Sequence
+from consensus.types import NodeId, Sequence, View
 
 
 class NeedlessViewChanges(ClusterCheck):
@@ -53,6 +55,8 @@ class NeedlessViewChanges(ClusterCheck):
         self._last: dict[NodeId, Record] = {}
         """Each validator's latest event. A timer justifies a view change only if its expiry is the
         event directly before that change."""
+        self._forced: dict[NodeId, View] = {}
+        """Validator -> its next view, while a timer that a fault has cut short starts a change."""
         self._changes = 0
         cluster, profile = self.cluster, liveness_profile_of(context.protocol)
         judge, bound = profile.changes, profile.bound(cluster)
@@ -70,6 +74,8 @@ class NeedlessViewChanges(ClusterCheck):
     def on_record(self, record: Record) -> None:
         if type(record) is Signed:
             self._pending.request_sent(record)
+        elif type(record) is Reached and record.event == VIEW_CHANGE_REQUESTED and record.cause:
+            self._forced[record.node] = record.view  # the timer remains the latest event
         elif type(record) is not NodeChanged or record.state == "up":
             self._last[record.node] = record
             if type(record) is Reached and record.event != VIEW_CHANGE_REQUESTED:
@@ -81,7 +87,8 @@ class NeedlessViewChanges(ClusterCheck):
         last = self._last.pop(record.node, None)
         # Call the judge even for a change that an operator requested. It must record that this
         # validator left, because f+1 departures justify those of the others.
-        why = self._judge.objection(record, last)
+        is_forced = self._forced.pop(record.node, None) == record.view
+        why = self._judge.objection(record, last, is_forced=is_forced)
         if why and not _was_requested(record, last):
             cause = record.cause or "no cause given"
             what = Text("left for view {} ({}) though {}", record.view, cause, why)

@@ -18,7 +18,16 @@ from chainsim.simulation.scheduler import TIMER
 from chainsim.simulation.status import is_committee_changing
 from nodes.host import Write
 from nodes.touched import ERASED, STARTED
-from scenarios.faults.primitives import Down, FullDisk, Leave, NewKey, PowerCut, RecoverNext, Rot
+from scenarios.faults.primitives import (
+    Down,
+    Expire,
+    FullDisk,
+    Leave,
+    NewKey,
+    PowerCut,
+    RecoverNext,
+    Rot,
+)
 
 _SURVIVAL: Final[dict[str, Survival]] = {
     "durable": "synced",
@@ -46,7 +55,7 @@ class ProcessFaults:
         """Whose turn it is for proactive recovery, as an index into the validators sorted by id."""
 
     def strike(self, now_us: int, window: Window) -> None:
-        """Apply a fault's crashes, key rotations, view changes and disk damage when it begins."""
+        """Apply a fault's crashes, key rotations, time-outs and disk damage when it begins."""
         for down in window.of(Down):
             for host in window.hit(down.nodes):
                 self._take_down(now_us, window, host, down.mode)
@@ -62,6 +71,9 @@ class ProcessFaults:
                 # Schedule this as a separate event. The node may not have booted yet, or may still
                 # be handling the event that triggered the fault.
                 host.push(now_us, TIMER, host.request_view_change, window.touched)
+        for expire in window.of(Expire):
+            for host in window.hit(expire.nodes):
+                host.push(now_us, TIMER, host.force_timer, (expire.timer, window.touched))
         for rot in window.of(Rot):
             for host in window.hit(rot.nodes):
                 host.disk.rot(rot.area, rot.records, window.stream(host), window.touched)

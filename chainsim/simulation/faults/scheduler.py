@@ -34,6 +34,7 @@ from chainsim.simulation.mangling import Chooser, Picker
 from chainsim.simulation.network.gates import Gates
 from chainsim.simulation.scheduler import COUNTER_SHIFT, FAULT
 from chainsim.trace.records import FaultChanged
+from consensus.effects import TimerKey
 from consensus.encoding import encode
 from consensus.messages import Message
 from consensus.support.cycles import break_cycles
@@ -236,6 +237,15 @@ class FaultScheduler:
                 self.miscalculations.begin([host.id], window.touched)
         if self.active:
             self.interpreter.joined(now_us, host)
+
+    def attackers_timers(self, host: SimHost) -> set[TimerKey]:
+        """The keys of the timers that belong to the Byzantine wrappers around a host's node."""
+        keys: set[TimerKey] = set()
+        for window in self.active:
+            if host.instance in window.wrappers:
+                _, wrapper = window.wrappers[host.instance]
+                keys.update(wrapper.timers())
+        return keys
 
     def is_hostile(self, host: SimHost) -> bool:
         """Whether an active fault makes the node Byzantine."""

@@ -37,7 +37,8 @@ class Signed(Record, frozen=True, tag="signed"):
 
 VIEW_CHANGE_REQUESTED = "view-change-requested"
 """The event of a ``Reached`` record when the fault ``change-view`` makes a validator ask for a new
-view. The simulator records it, so that the checks need not trust the replica's stated cause."""
+view. The simulator records it, so that the checks need not trust the replica's stated cause. If
+``fire-timer`` has that effect, it is recorded too, with the timer's key as its ``cause``."""
 
 
 class Reached(Record, frozen=True, tag="reached"):

@@ -221,6 +221,10 @@ class ExternalReplica:
             effects = self._submitter.on_timer(now_us, key)
         return effects
 
+    def timer_names(self, key: do.TimerKey) -> dict[str, int]:
+        """Name the protocol's own timers as it does, and hide those that this adapter sets."""
+        return {key[0]: 0} if key[-1] == TIMER else {}
+
     def _submit(self, now_us: int, batch: Batch) -> Effects:
         self._session.submissions.append((now_us, self._env.id, batch))
         return self._ask(wire.Submit(self._instance, now_us, self._session.token_of(batch)))

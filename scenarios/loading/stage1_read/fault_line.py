@@ -37,6 +37,7 @@ EXAMPLES: Final = {
     **dict.fromkeys(("slow", "slow-fsync"), "node=primary factor=20 for=10s"),
     **dict.fromkeys(("skew", "jump"), "node=exchange-a by=2s"),
     "change-view": "node=all at=5s",
+    "fire-timer": "node=exchange-a timer=status at=5s",
     "partition": "groups=ministry,central-bank/exchange-a,exchange-b for=10s",
     "link": "node=exchange-a loss=10% latency=200ms for=10s",
     "clog": "from=ministry to=exchange-a for=10s",

@@ -5,6 +5,7 @@ DISTURBANCES = {
     "crash/amnesia": 'kind = "crash"\nnode = "v2"\nmode = "amnesia"\nrejoins = true',
     "restart": 'node = "primary"\ndowntime = "300ms"',
     "change-view": 'node = "all"',
+    "fire-timer": 'node = "all"\ntimer = "status"',
     "pause": 'node = "primary"',
     "slow": 'node = "primary"\nfactor = 2000.0',
     "late-start": 'node = "v3"',

@@ -39,6 +39,7 @@ FIELDS = DISTURBANCES | {
     "restart": 'node = "primary", at = "5s", downtime = "495s"',
     "late-start": 'node = "v3", at = "500s"',
     "change-view": 'node = "all", at = "5s"',
+    "fire-timer": 'node = "all", timer = "status", at = "5s"',
     "diverge": 'node = "v3", at = "5s"',
     "stage": 'isolated = ["v3"], cue = "election", for = "495s"',
     "add-validator": 'node = "joiner", at = "5s"',

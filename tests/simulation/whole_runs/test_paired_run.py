@@ -80,6 +80,7 @@ def steady_with(name):
         fields = f'kind = "{name}"\n{fields}'
     timing = {
         "change-view": 'at = "1s"',
+        "fire-timer": 'at = "1s"',
         "late-start": 'at = "1s"',
         "restart": 'at = "1s"',
         "stage": 'for = "500ms"',

@@ -41,7 +41,15 @@ _PROPOSALS: Final = {
     "rotate-key": "a new key for {who} was proposed",
 }
 """Phrase templates for the faults that only ask for a change, which takes effect later or never."""
-EVENTS: Final = (*_PROPOSALS, "restart", "change-view", "diverge", "bit-rot", "revoke-licence")
+EVENTS: Final = (
+    *_PROPOSALS,
+    "restart",
+    "change-view",
+    "fire-timer",
+    "diverge",
+    "bit-rot",
+    "revoke-licence",
+)
 """The kinds of fault that act only at their start, and so are shown as an instant."""
 
 
