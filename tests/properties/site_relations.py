@@ -629,6 +629,7 @@ def surveyed_market(seed: int) -> Table:
         has_verbs=seed % 10 == 4,
         has_outsider=seed % 10 in (3, 4),
         has_view_change=seed % 5 in (1, 4),
+        has_early_timer=seed % 10 == 9,
         has_addressed_steps=seed % 7 in (2, 3),
         has_leaders=seed % 11 in (0, 5, 7),
         has_configure=seed % 20 in (7, 10, 19),

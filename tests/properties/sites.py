@@ -27,6 +27,7 @@ def site_market(
     has_verbs: bool = False,
     has_outsider: bool = False,
     has_view_change: bool = False,
+    has_early_timer: bool = False,
     has_addressed_steps: bool = False,
     has_leaders: bool = False,
     has_configure: bool = False,
@@ -77,7 +78,7 @@ def site_market(
         market["faults"].append(_outsider(Stream(seed, "sites/outsider")))
     if has_view_change and protocol != "raft":
         market["faults"].append(_view_change(Stream(seed, "sites/change-view"), market))
-    if has_view_change:
+    if has_early_timer:
         market["faults"].append(_early_timer(Stream(seed, "sites/fire-timer"), protocol))
     if seed % 2:
         market["expect"]["checks"] = ["tests.own_checks:Bookkeeper"]
