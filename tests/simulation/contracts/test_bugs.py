@@ -47,6 +47,12 @@ def test_a_false_invariant_violates_safety_once_and_names_the_calls():
     [check] = [check for check in run.summary.checks if check.findings]
     assert (run.exit_code, check.name, len(check.findings)) == (3, "contracts", 1)
     assert "tally.is_small is false after tally.add(n=3) by ash, tally.add(n=4)" in check.detail
+
+
+def test_a_false_invariant_does_not_come_with_the_claim_that_no_money_was_misplaced():
+    pay = {"at": "1s", "pay": "1 USD", "from": "elm", "to": "fir"}
+    calls = (called(2, "ash", f"tally.add(n={n})") for n in (3, 4))
+    run = chainsim.run(tally("large", pay, *calls))
     assert holdings(run.summary).endswith("only the contract knows who should have been paid")
 
 
