@@ -40,7 +40,8 @@ class Epoch(msgspec.Struct, frozen=True, kw_only=True):
     settings: EpochSettings
     """The changes since the genesis, such as ``block_max_txs``, and the first leader."""
     view: View
-    """The replica's view or round: its last in an epoch that ends, its first in one that begins."""
+    """The replica's last view in an epoch that ends, and its first in one that begins. QBFT's
+    rounds begin anew after each block, so there an epoch ends in round 0."""
 
     @staticmethod
     def of(committee: Committee, view: View) -> Epoch:

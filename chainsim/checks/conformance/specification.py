@@ -344,9 +344,27 @@ class FollowsSpecification(Check):
             new_view = self._translated.new_view(message)
             self._judge(record, 0, self._specification.sends_new_view(node, new_view))
 
+    def _proposal_flaw(self, proposal: Any) -> str:
+        """The rule that a validator breaks if it accepts this copy of a proposal, or ""."""
+        committee, sender = self._committees.get(proposal.epoch), proposal.sender
+        if committee is None:
+            return ""  # the keys and settings of that epoch are not decided yet
+        # What an honest validator has signed is known from the trace.
+        if sender not in self._validators and not self._signatures.verifies(
+            sender, statement(proposal), proposal.signature
+        ):
+            return f"rule 3: accepted a proposal without a valid signature of {sender}"
+        limit = self.context.parameters_of(committee).block_max_txs
+        if proposal.batch is not None and len(proposal.batch.requests) > limit:
+            return f"rule 32: accepted a batch with more requests than block_max_txs, {limit}"
+        return ""
+
     def _process_arrival(self, node: Validator, record: Arrived) -> None:
         message: Any = record.message
         rules, kind = self._specification, message.TYPE
+        if kind == PROPOSAL and (flaw := self._proposal_flaw(message)):
+            node.flawed[statement(message)] = flaw
+            return
         if kind in _VOTES:
             rules.receives(node, message.sender, statement(message))
             return

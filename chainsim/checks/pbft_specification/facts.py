@@ -173,6 +173,8 @@ class Validator:
         """Sequence -> (epoch, view, digest) of the highest-view COMMIT that the validator sent."""
         self.heard: defaultdict[Statement, set[str]] = defaultdict(set)
         """Received statement -> its signers, without forgeries."""
+        self.flawed: dict[Statement, str] = {}
+        """Received proposal -> the rule that accepting it breaks, unless it is also ``heard``."""
         self.view_changes: dict[tuple[str, bytes], ViewChange] = {}
         self.early: list[ViewChange] = []
         """VIEW-CHANGEs that arrived before any honest validator had reached their epoch."""

@@ -84,7 +84,9 @@ def accept_violation(
     primary = era.primary(view)
     proposal = (PROPOSAL, era.epoch, view, sequence, digest)
     if node.name != primary and primary not in node.heard.get(proposal, ()):
-        yield f"rule 3: accepted a batch that {primary}, primary of view {view}, never gave it"
+        yield node.flawed.get(proposal) or (
+            f"rule 3: accepted a batch that {primary}, primary of view {view}, never gave it"
+        )
 
 
 def _follows(digests: Mapping[int, frozenset[bytes]], sequence: int, digest: bytes) -> bool:

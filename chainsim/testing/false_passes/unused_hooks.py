@@ -25,7 +25,9 @@ HOOKS: Final = (
 
 
 def unused_hooks(variant: type) -> Iterator[str]:
-    """Describe each hook that is misspelt, or that a shipped replica's method hides."""
+    """Describe each hook that is misspelt, that a shipped replica's method hides, or that the
+    shipped replica doesn't have."""
+    yield from _unsupported_hooks(variant)
     inherited = [hook for hook in HOOKS if hasattr(variant, hook) and hook not in vars(variant)]
     for name in vars(variant):
         if (hint := typo_hint(name, inherited)) and not _may_be_called(name, variant):
@@ -47,6 +49,20 @@ def unused_hooks(variant: type) -> Iterator[str]:
             remedy = _remedy(base, name, method, unchanged)
             if remedy and not _may_be_called(name, variant):
                 yield f"{base.__name__}.{name} overrides no hook{remedy}"
+
+
+def _unsupported_hooks(variant: type) -> Iterator[str]:
+    """Describe the hooks of PBFT and QBFT that a variant of Raft defines."""
+    shipped = [base for base in variant.__mro__ if _is_shipped(base)]
+    supported = [hook for hook in HOOKS if any(hook in vars(base) for base in shipped)]
+    if not supported:
+        return  # a protocol of the user's own, whose methods may have any name
+    for hook in HOOKS:
+        if hook not in supported and hasattr(variant, hook) and not _may_be_called(hook, variant):
+            yield (
+                f"{variant.__name__}.{hook} is never called: this protocol has only the hooks "
+                f"{', '.join(supported)}"
+            )
 
 
 def _is_shipped(base: type) -> bool:

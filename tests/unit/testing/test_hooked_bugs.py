@@ -107,8 +107,8 @@ def enter_epoch(c, nodes):
     c.run_until(lambda c: all(c.replica(node).committee.epoch == 1 for node in nodes))
 
 
-def attacked_by(attack, protocol, **arguments):
-    c = cluster(protocol=protocol, **arguments)
+def attacked_by(attack, protocol):
+    c = cluster(protocol=protocol)
     c.byzantine("r0", attack)
     c.submit("a")
     c.run_for("1s")
@@ -116,7 +116,12 @@ def attacked_by(attack, protocol, **arguments):
 
 
 def under_strict_block_times(protocol):
-    return attacked_by(DatesBack, protocol, settings={"consensus.qbft.max_clock_lead": "1s"})
+    c = cluster(protocol=protocol, settings={"consensus.qbft.max_clock_lead": "1s"})
+    c.byzantine("r1", DatesBack)  # the proposer of the second block
+    for label in "ab":
+        c.submit(label)
+        c.run_for("1s")
+    return c
 
 
 def with_a_usurper(protocol):
@@ -208,10 +213,10 @@ BUGS = [
     (hooked.AcceptsSecondProposal, partial(attacked_by, ProposesTwice), TWO_VOTES, TWO_VOTES),
     (hooked.AcceptsAnyLeader, with_a_usurper, SPECIFICATION, PROPOSALS),
     (hooked.AcceptsAnyBlock, partial(attacked_by, SwapsBlock), "agreement", "agreement"),
-    (hooked.AcceptsLargeBlocks, partial(attacked_by, OverfillsBlock), None, PROPOSALS),
-    (hooked.AcceptsAnySignature, partial(attacked_by, SignsWrongly), None, PROPOSALS),
+    (hooked.AcceptsLargeBlocks, partial(attacked_by, OverfillsBlock), SPECIFICATION, PROPOSALS),
+    (hooked.AcceptsAnySignature, partial(attacked_by, SignsWrongly), SPECIFICATION, PROPOSALS),
     (hooked.AcceptsFutureTime, partial(attacked_by, DatesAhead), INTEGRITY, INTEGRITY),
-    (hooked.AcceptsOldTime, under_strict_block_times, None, None),
+    (hooked.AcceptsOldTime, under_strict_block_times, None, PROPOSALS),
     (hooked.AcceptsForgedRequests, partial(attacked_by, ForgesRequest), "validity", "validity"),
     (hooked.BackupKeepsBlockLimit, with_a_raised_limit, LIVENESS, "no-needless-view-change"),
     (hooked.KeepsMembers, with_a_crash_after_an_expulsion, LIVENESS, PROPOSALS),
@@ -243,6 +248,18 @@ def test_a_check_catches_the_bug_and_unchanged_hooks_pass(bug, situation, protoc
 def test_unchanged_hooks_give_the_shipped_digest(protocol):
     c = with_a_restart_in_a_new_epoch(variant(Unchanged, protocol))
     assert c.digest == with_a_restart_in_a_new_epoch(protocol).digest
+
+
+@pytest.mark.parametrize("protocol", BASES)
+def test_an_epoch_begins_in_the_view_that_the_hook_returns(protocol):
+    class BeginsInView2:
+        def before_entering_epoch(self, old, new, path):
+            return replace(new, view=2)
+
+    c = cluster(protocol=variant(BeginsInView2, protocol))
+    assert c.party("r0").configure(block_max_txs=2).ok
+    enter_epoch(c, c.nodes)
+    assert set(c.views.values()) == {2}
 
 
 def test_an_epoch_hook_that_returns_nothing_is_an_error():

@@ -4,6 +4,7 @@ import pytest
 
 from chainsim.testing import WrongUse, cluster
 from consensus.pbft.replica import Replica
+from consensus.raft.replica import Replica as Raft
 
 
 class Typo:
@@ -48,6 +49,11 @@ class Delegating(Replica, Switches):
         return Switches.counts_vote(self, vote)
 
 
+class ForgetfulRaft(Raft):
+    def restores_record(self, kind, record):
+        return False
+
+
 class OwnHelper(Replica):
     def count_vote(self, vote):
         return False
@@ -70,6 +76,11 @@ class Calling(Typo, Replica):
 def test_a_hook_of_a_mixin_that_is_never_called_is_refused(variant, advice):
     with pytest.raises(WrongUse, match=advice):
         cluster(protocol=variant)
+
+
+def test_a_hook_that_raft_lacks_is_refused():
+    with pytest.raises(WrongUse, match="restores_record is never called"):
+        cluster(protocol=ForgetfulRaft)
 
 
 @pytest.mark.parametrize("variant", [Reordered, Helped, Delegating, Calling, OwnHelper])
