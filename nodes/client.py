@@ -41,7 +41,7 @@ from consensus.messages import (
 )
 from consensus.replica_state.configurations import Configurations
 from consensus.support.elapsed import Elapsed
-from consensus.types import Committee, NodeId, View
+from consensus.types import Committee, NodeId, View, original_of
 from nodes.chain_spec import ChainSpec, padding
 from nodes.client_log import ClientLog
 from nodes.client_retries import RETRANSMIT, Outstanding, RetrySchedule
@@ -216,7 +216,7 @@ class Client:
             message = event.message
             if isinstance(message, Reply):
                 if via := self._via(message.number):
-                    return self._on_entry_reply(message, now_us, (via,))
+                    return self._on_entry_reply(message, now_us, (original_of(via),))
                 return self._on_reply(message, now_us)
             if isinstance(message, StateProof):
                 return self._on_state_proof(message, now_us)

@@ -21,14 +21,15 @@ from chainsim.simulation.promise_log import PromiseLog
 from chainsim.simulation.scheduler import INSTANCE_SHIFT, NEXT_EVENT, RECEIVER_SHIFT
 from chainsim.simulation.send_queue import SendQueue
 from consensus.effects import Area
-from consensus.types import NodeId
+from consensus.types import NodeId, original_of
 from nodes.durable import FORMATS, Format
 from nodes.node import Node
 from nodes.touched import Touched
 from scenarios.support.rng import PPM
 from scenarios.tables.standby_spec import Standby
 
-Kind = Literal["validator", "client", "observer"]
+Kind = Literal["validator", "client", "observer", "twin"]
+"""A *twin* is the second copy of a Byzantine validator, if it has a machine of its own."""
 
 
 class NodeSpec(NamedTuple):
@@ -123,7 +124,7 @@ class HostBase:
         """The city of the site that is not in use, if any. A switch of sites swaps it with
         ``city``."""
         self.keys: Final = spec.keys
-        self.signs_as = spec.party if spec.kind == "client" and spec.party else spec.id
+        self.signs_as = spec.party if spec.kind == "client" and spec.party else original_of(spec.id)
         """The ``sender`` of the node's own messages; for a client, its party."""
         # An event id packs the scheduling host, a counter and the receiver into one integer.
         self.id_base: Final = instance << INSTANCE_SHIFT
@@ -162,7 +163,7 @@ class HostBase:
         # Network state, kept here to save a look-up per message.
         self.occurrences: Final = Occurrences()
         """Counts how often this host has sent each message to each receiver."""
-        self.machine: Final = world.settings.machine(spec.id)
+        self.machine: Final = world.settings.machine(original_of(spec.id))
         self.ns_per_kbyte: Final = ns_per_kbyte(self.machine.network.bandwidth)
         """The time that the network card takes to send 1,000 bytes; 0: no limit."""
         self.downlink: Downlink | None = None

@@ -130,7 +130,11 @@ class Outbox:
         if message.TYPE in world.recorder.sent:
             to = (effect.to,) if type(effect) is do.Send else effect.to
             world.recorder.leaves(Sent(now_us, host.id, to, message))  # type: ignore[arg-type]
-        if type(effect) is do.Send:
+        if world.network.twins:
+            to = (effect.to,) if type(effect) is do.Send else effect.to
+            for name in world.network.receivers(host, to, message):  # type: ignore[arg-type]
+                world.network.unicast(now_us, host, name, message)
+        elif type(effect) is do.Send:
             world.network.unicast(now_us, host, effect.to, message)
         else:
             world.network.broadcast(now_us, host, effect.to, message)  # type: ignore[arg-type]

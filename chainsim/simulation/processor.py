@@ -184,7 +184,7 @@ class Processor(HostBase):
             self._finish(now_us, effects)
 
     def _queue_in_order(self, now_us: int, sender: HostBase, item: Item) -> None:
-        class_ = CONSENSUS if sender.kind == "validator" else CLIENTS
+        class_ = CONSENSUS if sender.kind in ("validator", "twin") else CLIENTS
         self.ingress.push(class_, sender.instance, item, now_us, limited=False)
         if not self.wake_id and not self.paused:
             self._wake_at(self.busy_until_us)

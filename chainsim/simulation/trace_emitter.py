@@ -51,10 +51,14 @@ class TraceEmitter:
         """The handler for each type of effect, called with (time, host, effect)."""
 
     def signed(self, now_us: int, host: SimHost, message: Message) -> None:
-        """Record an outgoing message, unless the node only relays it."""
-        kind = type(message)
+        """Tell the faults of an outgoing message, and record it."""
         if SENT in self._awaited:
             self._world.faults.sent(now_us, host, message)
+        self.record_signed(now_us, host, message)
+
+    def record_signed(self, now_us: int, host: SimHost, message: Message) -> None:
+        """Record an outgoing message, unless the node only relays it."""
+        kind = type(message)
         # A validator only relays requests, even those of a client that has the same name.
         if message.sender != host.signs_as or (
             host.kind != "client" and isinstance(message, Request)

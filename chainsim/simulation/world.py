@@ -156,9 +156,9 @@ class World:
             return OrderedNetwork(scheduler, settings, self.draws, recorder, reports=declared)
         return Network(scheduler, settings, self.draws, recorder)
 
-    def add_node(self, spec: NodeSpec) -> None:
-        """Add a node. Raises ``SimulationError`` for a duplicate name, an unknown city, too many
-        nodes, or a first validator added after other kinds."""
+    def add_node(self, spec: NodeSpec, host: SimHost | None = None) -> None:
+        """Add a node, on ``host`` or else an ordinary one. Raises ``SimulationError`` for a
+        duplicate name, an unknown city, too many nodes, or a first validator after other kinds."""
         id_, kind, party, city = spec.id, spec.kind, spec.party, spec.city
         assert not self._started or id_ in self.joined, "a node must join a running world"
         namesake = self.network.hosts.get(id_)
@@ -170,7 +170,7 @@ class World:
         # numbers.
         if kind == "validator" and spec.seat and len(self.validators) < len(self.hosts) - 1:
             raise SimulationError(f'validator "{id_}" must be added before other kinds of node')
-        host = self._host(spec)
+        host = host or self._host(spec)
         if not self.settings.latency.knows(city):
             raise SimulationError(f'node "{id_}": the latency matrix has no city "{city}"')
         self.hosts.append(host)
@@ -190,22 +190,23 @@ class World:
             self.validators.append(host)
             self.seats += spec.seat
 
-    def join(self, now_us: int, spec: NodeSpec) -> None:
+    def join(self, now_us: int, spec: NodeSpec, host: SimHost | None = None) -> None:
         """Add a node to the running world, and boot it unless an active fault keeps it down. It
         gets the next instance number, so the random draws of the others don't change."""
         self.joined.add(spec.id)
         self.entrants.add(spec.id)
-        self.add_node(spec)
+        self.add_node(spec, host)
         host = self.hosts[-1]
         self.network.relocated()  # senders have cached whom each name stands for
         self.faults.on_joined(now_us, host)
-        self._boot(now_us, 0, host)
+        self.boot_unless_held(now_us, host)
 
     def _host(self, spec: NodeSpec) -> SimHost:
         return SimHost(self, spec)
 
     def add_faults(self, faults: Sequence[Fault]) -> None:
         """Schedule faults in file order. Raises ``SimulationError`` for an unknown node."""
+        self.faults.twins.expect(faults)
         for fault in faults:
             self.faults.add(fault)
 
@@ -356,6 +357,10 @@ class World:
         self._check_later(now_us)
 
     def _boot(self, now_us: int, _event_id: int, host: SimHost) -> None:
+        self.boot_unless_held(now_us, host)
+
+    def boot_unless_held(self, now_us: int, host: SimHost) -> None:
+        """Boot a host that is down, unless an active fault keeps it down."""
         if not host.up and not self.faults.processes.holds_down(host):
             host.boot(now_us)
         elif not host.up:

@@ -54,7 +54,7 @@ from chainsim.testing.parties.session import Controls, PartySession
 from chainsim.testing.saved_scenario import save_scenario
 from chainsim.testing.stepping.stepper import Stepper
 from nodes.ledger.transactions import Transaction
-from scenarios.loading.cross_field_rules.sites import entry_node_problems
+from scenarios.loading.cross_field_rules.sites import via_problems
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
 from scenarios.values.units import show_duration
@@ -65,7 +65,7 @@ __all__ = ["CheckFailed", "Cluster", "ClusterFailure", "Duration", "Injected", "
 
 _GROUPS: Final = {
     "business": ("party", "submit"),
-    "faults": ("crash", "restart", "isolate", "partition", "byzantine", "fault", "heal"),
+    "faults": ("crash", "restart", "isolate", "partition", "byzantine", "twin", "fault", "heal"),
     "leaders": ("change_view",),
     "timers": ("timers", "fire"),
     "messages": ("drop", "delay", "hold", "mangle"),
@@ -186,7 +186,7 @@ class Cluster(TimerOperations):
         if not isinstance(via, str):
             raise WrongUse(f'via names one node, as in via="{self.nodes[0]}"; got {via!r}')
         node = self._id(via)
-        if error := next(entry_node_problems(self._recording.whole(), "via", node), None):
+        if error := next(via_problems(self._recording.whole(), "via", node), None):
             raise WrongUse(str(error))
         return node
 
@@ -444,6 +444,10 @@ class Cluster(TimerOperations):
         scenario = self._recording.up_to(self.now_us)
         limits = dict.fromkeys((*scenario.expect.metric, *self.unmet_limits))
         expect = replace(scenario.expect, metric=tuple(limits))
+        if expect.safety != self._recording.base.expect.safety:
+            # The test has more Byzantine validators than the protocol tolerates. A fork fails the
+            # test, so it must also fail the saved run, which could otherwise not be shrunk.
+            expect = replace(expect, safety="holds", changed_by_hand=True)
         if self._stepper.has_left_specification():  # ``chainsim run`` checks it only on request
             expect = replace(expect, specification=True)
         if self._failures_of_invariants:

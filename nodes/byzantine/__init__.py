@@ -10,7 +10,7 @@ from collections.abc import Callable
 from nodes.byzantine.attacker import Accessory, Attacker, Draws, Options
 from nodes.byzantine.base import Behaviour
 from nodes.byzantine.behaviours import BEHAVIOURS
-from nodes.byzantine.twins import Twins
+from nodes.byzantine.twins import Twins, disguise_as_twins
 from nodes.byzantine.users import UsersBehaviour
 from nodes.byzantine.wrapper import Byzantine, Disguise, HostileNode
 from nodes.node import Node
@@ -33,7 +33,7 @@ def disguise(behaviour: Behaviour, second: Callable[[], Node]) -> Disguise:
     ``second`` builds the copy of the validator for a behaviour that has a twin.
     """
     if behaviour.HAS_TWIN:
-        return lambda inner: Twins(inner, second(), behaviour.attacker)
+        return disguise_as_twins(behaviour, second)
     return lambda inner: Byzantine(inner, behaviour)
 
 

@@ -4,6 +4,7 @@ After Bano et al., "Twins: BFT Systems Made Robust" (2020): each copy is honest,
 double votes and amnesia follow from the protocol itself.
 """
 
+from collections.abc import Callable
 from typing import Final
 
 from consensus.effects import Broadcast, CancelTimer, Compute, Effect, Send, SetTimer, TimerKey
@@ -11,7 +12,8 @@ from consensus.events import Boot, Event, LinkChanged, Receive, TimerFired
 from consensus.messages import Message
 from consensus.types import NodeId, View
 from nodes.byzantine.attacker import Attacker
-from nodes.byzantine.wrapper import is_leading
+from nodes.byzantine.base import Behaviour
+from nodes.byzantine.wrapper import Byzantine, Disguise, is_leading
 from nodes.node import Node
 from nodes.touched import DISTORTED, Deeds, Touched
 
@@ -137,15 +139,28 @@ class Twins:
                     kept.append(effect)
                 case _:
                     pass  # the second copy has no disk, and no part in the trace
-        # Report all that the second copy sends as misbehaviour; an honest node wouldn't send it.
         if copy:
             sends = sum(isinstance(effect, Send) for effect in kept)
             if sends:
-                self.touched.add(DISTORTED, sends)
                 at_us = self.touched.virtual_us(self.id, event.now_us)
-                deeds = self.touched.nodes.setdefault(self.id, Deeds(self.id))
-                deeds.add("added", at_us, sends, is_attack=True, leads=is_leading(self.inner))
+                count_sends(self.touched, self.id, at_us, sends, self.inner)
         return kept
+
+
+def disguise_as_twins(behaviour: Behaviour, second: Callable[[], Node]) -> Disguise:
+    """Return the wrapper of a validator that has a twin, which ``second`` builds."""
+    if behaviour.attacker.options.named:
+        # The twin runs on another machine, and the network divides the peers between the copies.
+        return lambda inner: Byzantine(inner, behaviour)
+    return lambda inner: Twins(inner, second(), behaviour.attacker)
+
+
+def count_sends(touched: Touched, id_: NodeId, at_us: int, sends: int, node: Node | None) -> None:
+    """Report messages of a second copy as misbehaviour, since an honest validator wouldn't send
+    them. ``node`` is the copy that tells whether the validator leads."""
+    touched.add(DISTORTED, sends)
+    deeds = touched.nodes.setdefault(id_, Deeds(id_))
+    deeds.add("added", at_us, sends, is_attack=True, leads=node is not None and is_leading(node))
 
 
 def _reachable_copies(attacker: Attacker) -> tuple[dict[NodeId, Copies], ...]:

@@ -7,17 +7,19 @@ keys, and *twins* are two copies of one validator. ``scenarios.faults.base`` exp
 variables and the overridden methods.
 """
 
+from collections.abc import Iterable
 from typing import Annotated, Any, Final
 
 import msgspec
 
 from consensus.declaration import Declaration
 from consensus.declaring.lookup import is_withheld
+from consensus.types import TWIN
 from nodes.byzantine import BEHAVIOURS, Behaviour, behaviour_traits, is_user_attack
 from nodes.byzantine.users import arranges_blocks
 from nodes.ledger.transactions import BODIES
 from scenarios.errors import did_you_mean
-from scenarios.faults.base import NodeFault, Selector, Whole
+from scenarios.faults.base import Fault, NodeFault, Selector, Whole
 from scenarios.faults.primitives import Hostile, HostileInRound, Primitive
 from scenarios.support.users_classes import find_attack
 from scenarios.tables.genesis_spec import PartyId
@@ -86,6 +88,9 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     first embedded message; or all, which drops the whole message."""
     step: Annotated[int, msgspec.Meta(ge=-8, le=8)] = 1
     """The amount added to a numeric field (mutate-round)."""
+    named: bool | None = None
+    """Whether the second copy of twins is a node of its own, ``v0'`` for ``v0``, which faults and a
+    step's ``via`` can name. Other faults then take the place of ``groups``."""
 
     @property
     def traits(self) -> type[Behaviour]:
@@ -109,6 +114,8 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
             names = ", ".join((*BEHAVIOURS, "or your own as module:Class"))
             raise ValueError(f'unknown behaviour "{self.behaviour}"; one of {names}')
         self._check_groups()
+        if self.named and self.traits.HAS_TWIN:
+            self._check_named()
         if self.delay == 0:
             raise ValueError("the field `delay` must be above zero")
         for kind in self.transactions:
@@ -123,6 +130,13 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
             raise ValueError("the field `groups` must list two groups for each view")
         if not by_view and self.groups and (len(self.groups) != 2 or not all(self.groups)):
             raise ValueError("the field `groups` must list two groups, neither of them empty")
+
+    def _check_named(self) -> None:
+        if self.groups:
+            raise ValueError("`named` twins reach all peers; replace `groups` with a partition")
+        for selector in self.selectors():
+            if ":" in selector or selector == "primary":
+                raise ValueError(f'`named` twins need the id of a validator, not "{selector}"')
 
     def meant_for(self, protocol: Declaration) -> ByzantineFault:
         translated = tuple(map(protocol.own_type, self.types))
@@ -177,10 +191,20 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
             "transactions": self.transactions,
             "delay_us": self.delay or 0,
             "changes": self.changes,
+            "named": bool(self.named) and self.traits.HAS_TWIN,
         }
         if {"view", "field", "step"}.isdisjoint(self.traits.OPTIONS):
             return (Hostile(**fields),)
         return (HostileInRound(**fields, view=self.view, field=self.field, step=self.step),)
+
+
+def named_twins(faults: Iterable[Fault]) -> tuple[str, ...]:
+    """The names of the twins that ``faults`` start as nodes of their own."""
+    names: list[str] = []
+    for fault in faults:
+        if isinstance(fault, ByzantineFault) and fault.named and fault.traits.HAS_TWIN:
+            names += (node + TWIN for node in fault.selectors())
+    return tuple(names)
 
 
 FAMILY: Final = (ByzantineFault,)

@@ -346,6 +346,10 @@ class Hostile(OnNodes, frozen=True, kw_only=True, omit_defaults=True):
     transactions: tuple[str, ...] = ()
     delay_us: int = 0
     changes: tuple[str, ...] = ()
+    named: bool = False
+
+    def simulated_only(self) -> str:
+        return "a real node has only one address for each peer" if self.named else ""
 
 
 class HostileInRound(Hostile, frozen=True, kw_only=True):

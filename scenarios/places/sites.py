@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from consensus.types import original_of
 from nodes.chain_spec import EntryNodes
 from scenarios.derived_facts import ledger_nodes
 from scenarios.places.cities import client_cities
@@ -58,7 +59,8 @@ def _without_unknown_via(nodes: Collection[str], workload: Any) -> Any:
     if not isinstance(workload, Script | Verbs):
         return workload
     steps = (
-        step if step.via in (None, *nodes) else replace(step, via=None) for step in workload.steps
+        step if step.via is None or original_of(step.via) in nodes else replace(step, via=None)
+        for step in workload.steps
     )
     return replace(workload, steps=tuple(steps))
 

@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from consensus.types import TWIN, original_of
 from scenarios.derived_facts import ledger_nodes, light_observers, seats
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.market.raw_genesis import RawGenesis
@@ -84,6 +85,8 @@ class NodeNames:
         """The id or the selector that a word stands for. A running network gives its ``leader``."""
         if word in self.ids:
             return word
+        if word.endswith(TWIN):  # a validator's second copy
+            return self.selector(original_of(word), leader) + TWIN
         if word in ("leader", "primary"):
             return leader or "primary"
         if word in self._aliases:

@@ -159,8 +159,8 @@ class Expect(Table, frozen=True, kw_only=True):
     ``paid``: all obligations that became binding on the ledger must settle, though perhaps late.
     Left out: they are reported, and don't fail the run."""
     changed_by_hand: bool | None = None
-    """Written after an option such as ``--fault``, or a typed command. The scenario may then have
-    more Byzantine validators than the protocol tolerates, or be saved while a step is open."""
+    """Written after an option such as ``--fault``, a typed command or a test. The scenario may then
+    have more Byzantine validators than the protocol tolerates, or be saved while a step is open."""
     states_recovery: bool | None = None
     """Written if the file or ``--set`` itself states ``liveness = "recovers"``. Unlike the default,
     that also fails if liveness gets no verdict."""

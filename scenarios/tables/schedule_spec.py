@@ -5,15 +5,12 @@ for a batch of requests. A Byzantine validator can forge a message (a *lie*), or
 of itself with the same key (a *twin*).
 """
 
-from typing import Annotated, Final, Literal
+from typing import Annotated, Literal
 
 import msgspec
 
 from scenarios.tables.table import Count, Name, Positive, Table
 from scenarios.values.units import Duration
-
-TWIN: Final = "'"
-"""The ending that turns a Byzantine validator's id into the name of its second copy."""
 
 Label = Annotated[int, msgspec.Meta(ge=0, lt=1 << 53)]
 Operation = Literal[

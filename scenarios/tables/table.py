@@ -15,6 +15,14 @@ Name = Annotated[
         description=f"lower-case letters, digits and single hyphens (at most {MAX_NAME})",
     ),
 ]
+NodeName = Annotated[
+    str,
+    msgspec.Meta(
+        pattern="^[a-z0-9]+(-[a-z0-9]+)*'?$",
+        max_length=MAX_NAME + 1,
+        description="a node's id, followed by ' for its twin",
+    ),
+]
 SELECTOR_WORDS: Final = ("primary", "random", "role", "city")
 """The words with which faults select nodes, and which no node may have as its id."""
 Count = Annotated[int, msgspec.Meta(ge=0, le=10**9)]

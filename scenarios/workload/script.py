@@ -22,7 +22,7 @@ from scenarios.errors import ScenarioError, unknown
 from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.tables.genesis_spec import PartyId
-from scenarios.tables.table import Name, Table
+from scenarios.tables.table import NodeName, Table
 from scenarios.values.units import Time, takes_file
 from scenarios.verbs.register import REGISTERED_TYPES, PlannedChange
 from scenarios.verbs.spec import ANY_CODE
@@ -81,7 +81,7 @@ class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     duplicates (E_DUP)."""
     approvals: Approving | None = None
     """Co-signatures that are given in advance, can be used once, and have a deadline."""
-    via: Name | None = None
+    via: NodeName | None = None
     """The transaction's only entry node."""
 
     @property

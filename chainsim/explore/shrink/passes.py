@@ -18,7 +18,7 @@ from chainsim.explore.generate.faults.rare_faults import without_idle_intruder
 from chainsim.explore.generate.faults.reconfiguration import without_idle_observers
 from chainsim.explore.generate.leaders import with_leaders
 from chainsim.explore.generate.model import without_lost_nodes
-from consensus.types import max_faulty
+from consensus.types import TWIN, max_faulty
 from nodes.byzantine import behaviour_traits
 from scenarios.derived_facts import conduct, protocol_declaration
 from scenarios.faults import Fault
@@ -337,13 +337,15 @@ def _without_node(fault: Fault, gone: str) -> Fault | None:
         if name == "groups" and not all(left) and len(left) <= 2:
             return None
         changes[name] = left
-    if fault.when is not None and fault.when.node == gone:
+    if fault.when is not None and fault.when.node in (gone, gone + TWIN):
         changes["when"] = replace(fault.when, node=None)
     return changed_fault(fault, changes) if changes else fault
 
 
 def _without_id(value: Any, gone: str) -> Any:
-    """Remove the id ``gone`` from nested tuples; return None if ``value`` is that id itself."""
+    """Remove the id ``gone`` and its twin's name from nested tuples; return None if ``value`` is
+    one of them itself."""
+    names = gone, gone + TWIN
     if isinstance(value, tuple):
-        return tuple(_without_id(item, gone) for item in value if item != gone)
-    return None if value == gone else value
+        return tuple(_without_id(item, gone) for item in value if item not in names)
+    return None if value in names else value

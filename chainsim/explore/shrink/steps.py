@@ -16,10 +16,11 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.leaders import without_lost_leaders
+from consensus.types import TWIN
 from scenarios.loading.cross_field_rules.schedule import needs_byzantine, nodes_in
 from scenarios.schema import Scenario
 from scenarios.tables import schedule_spec as spec
-from scenarios.tables.schedule_spec import TWIN, MessageName, Step
+from scenarios.tables.schedule_spec import MessageName, Step
 
 Rename = Callable[[MessageName], MessageName]
 

@@ -15,7 +15,7 @@ from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.schedule import Line, ScheduleRun
 from chainsim.results.values.summary import RunSummary
-from scenarios.tables.schedule_spec import TWIN
+from consensus.types import TWIN
 
 LANE_PX: Final = 56
 SYMBOLS: Final = {

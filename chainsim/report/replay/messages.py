@@ -107,6 +107,7 @@ class MessageLog:
         """The last (view, sequence) by (type, sender, receiver)."""
         self._moments = sorted({max(0, at_us - BEFORE_US) for at_us in moments_us})
         self._last_moment = -NEAR_US
+        self._receivers: Final[set[str]] = set()
         self._of_twins: Final[deque[tuple[str, Message]]] = deque(maxlen=RECENT)
         """The latest messages that twins sent, as (validator, message)."""
         self._delivered: Final[deque[tuple[Message | None, Flight]]] = deque(maxlen=RECENT)
@@ -142,8 +143,8 @@ class MessageLog:
 
     def on_handled(self, record: Handled) -> None:
         """Moves the messages that a twin sent or received to the twin's lane. ``MessageMoved``
-        records name only the validator, so they can't tell the two processes apart."""
-        if not record.is_twin:
+        records name only the validator, unless the twin has a machine of its own."""
+        if not record.is_twin or record.lane in self._receivers:
             return
         sends = (effect for effect in record.effects if isinstance(effect, Send | Broadcast))
         self._of_twins.extend((record.node, effect.message) for effect in sends)
@@ -173,6 +174,7 @@ class MessageLog:
 
     def _on_sent(self, record: MessageMoved) -> None:
         self.sent[record.type] += 1
+        self._receivers.add(record.peer)
         link, slot = (record.type, record.node, record.peer), (record.view, record.sequence)
         by_slot = record.sequence and record.type != Status.TYPE and self._slots.get(link) != slot
         self._slots[link] = slot

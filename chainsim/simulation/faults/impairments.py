@@ -8,8 +8,8 @@ A ``Window`` is one active period of a fault, and a ``LinkRule`` its effect on o
 pair of host numbers, (sender, receiver). A rule's ``mangler`` acts only on selected messages.
 """
 
-from collections.abc import Iterable, Iterator
-from itertools import groupby
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import groupby, product
 from operator import itemgetter
 from typing import Final
 
@@ -21,6 +21,7 @@ from chainsim.simulation.mangling import Flapping
 from chainsim.simulation.network.paths import cuts_link
 from chainsim.trace.records import FlappingLinks, Hindered
 from consensus.messages import Message, Reply, Request
+from consensus.types import TWIN
 from scenarios.faults.primitives import Slow, SlowDisk
 from scenarios.support.rng import PPM
 
@@ -121,9 +122,11 @@ class _LinkEffects:
         impaired, lost = self.impaired, self.lost
         impaired.update((link, None) for link, chance in lost.items() if chance > MAX_LOSS)
         names = ["", *(host.id for host in self.world.hosts[1:])]
+        has_twins = any(host.kind == "twin" for host in self.world.hosts[1:])
 
         def named(links: Iterable[_Link]) -> tuple[tuple[str, str], ...]:
-            return tuple([(names[source], names[target]) for source, target in links])
+            pairs = tuple([(names[source], names[target]) for source, target in links])
+            return _between_originals(pairs, self.world.network.twins) if has_twins else pairs
 
         def loss_ppm(links: Iterable[_Link]) -> int:
             chances = (lost.get(link, 0) for link in links if link not in impaired)
@@ -154,6 +157,21 @@ class _LinkEffects:
             tuple((index, types, named(links)) for index, types, links in self.losses),
             tuple((types, named(links)) for types, links in self.delayed),
         )
+
+
+def _between_originals(
+    links: tuple[tuple[str, str], ...], twins: Mapping[str, str]
+) -> tuple[tuple[str, str], ...]:
+    """Reduce affected links to those between nodes that the checks know. They see a validator and
+    its *twin*, a second copy, as one node, whose link is affected only if that of each copy is."""
+    affected = set(links)
+    kept = []
+    for link in links:
+        copies = [(name, twins.get(name, name)) for name in link]
+        has_twin = any(name.endswith(TWIN) for name in link)
+        if not has_twin and affected.issuperset(product(*copies)):
+            kept.append(link)
+    return tuple(kept)
 
 
 def blocks_all_messages(rule: LinkRule) -> bool:

@@ -67,7 +67,7 @@ class Interpreter:
         self._active: Final = active
         self._occupied: dict[int, int] = {}
         """Host index -> when the host finishes the work that it began during a slow-down."""
-        world.network.transmission.struck = self._emit_impairments
+        world.network.transmission.struck = self.emit_impairments
 
     def change(self, now_us: int, window: Window) -> None:
         """Update links, hosts and clocks after a fault began or ended."""
@@ -89,7 +89,7 @@ class Interpreter:
             for host in window.hosts:
                 self.freeze(now_us, host)
         if window.rules or kinds & {Slow, SlowDisk}:
-            self._emit_impairments(now_us)
+            self.emit_impairments(now_us)
         self.set_reach()
 
     def moved(self, now_us: int, host: SimHost) -> None:
@@ -98,7 +98,7 @@ class Interpreter:
         self._set_speeds()
         self._apply_disk_faults()
         host.set_clock(now_us, self._clock(host))
-        self._emit_impairments(now_us)
+        self.emit_impairments(now_us)
 
     def joined(self, now_us: int, host: SimHost) -> None:
         """Apply the active faults to a new host, before it boots."""
@@ -118,7 +118,7 @@ class Interpreter:
 
     def _on_free(self, now_us: int, _event_id: int, _host: SimHost) -> None:
         self._world.faults.ahead -= 1
-        self._emit_impairments(now_us)
+        self.emit_impairments(now_us)
 
     def count_withheld(self, now_us: int, client: NodeId) -> None:
         """Count a transaction that a cut-off client doesn't even try to send. It is an effect of
@@ -129,7 +129,7 @@ class Interpreter:
             if any(map(blocks_all_messages, rules)):
                 self._world.network.transmission.touch(now_us, window.touched, WITHHELD)
 
-    def _emit_impairments(self, now_us: int) -> None:
+    def emit_impairments(self, now_us: int) -> None:
         """Record which nodes and links the faults impair now, for the liveness checks."""
         hosts = self._world.hosts
         occupied = [hosts[index] for index, until_us in self._occupied.items() if until_us > now_us]
@@ -368,6 +368,7 @@ class Interpreter:
             transactions=hostile.transactions,
             delay_us=hostile.delay_us,
             changes=hostile.changes,
+            named=hostile.named,
             members=tuple(h.id for h in window.hosts if h.kind == "validator"),
         )
         if isinstance(hostile, HostileInRound):

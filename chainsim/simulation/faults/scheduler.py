@@ -28,6 +28,7 @@ from chainsim.simulation.faults.selectors import Selection
 from chainsim.simulation.faults.stages import CUES, ActiveStage, Cues
 from chainsim.simulation.faults.standby import Standbys
 from chainsim.simulation.faults.triggers import Triggers
+from chainsim.simulation.faults.twins import NamedTwins
 from chainsim.simulation.faults.windows import Planned, Window
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.mangling import Chooser, Picker
@@ -42,6 +43,7 @@ from consensus.types import NodeId
 from nodes.touched import Deeds
 from scenarios.faults import Fault
 from scenarios.faults.base import SENT, STAGE_ENDED, is_picked_in_run
+from scenarios.faults.byzantine import named_twins
 from scenarios.faults.network import Mangle
 from scenarios.faults.primitives import EVERYBODY, Gate, Hold, Intrude, Miscalculate, Slow, SlowDisk
 from scenarios.loading.cross_field_rules.fault_budget import is_planned_clock_fault
@@ -77,6 +79,7 @@ class FaultScheduler:
             world, self.active, self.interpreter, self.processes, self._announce
         )
         self.miscalculations: Final = Miscalculations(world)
+        self.twins: Final = NamedTwins(world, self.active)
         self._outsiders: Final = Outsiders(world, self._announce)
         self._triggers: Final = Triggers(world)
         self._duplicates: dict[bytes, int] = {}
@@ -237,6 +240,7 @@ class FaultScheduler:
                 self.miscalculations.begin([host.id], window.touched)
         if self.active:
             self.interpreter.joined(now_us, host)
+            self.twins.review(now_us)
 
     def attackers_timers(self, host: SimHost) -> set[TimerKey]:
         """The keys of the timers that belong to the Byzantine wrappers around a host's node."""
@@ -317,6 +321,7 @@ class FaultScheduler:
         for planned in self._planned:
             planned.latest = None
         self._stage = self.watcher = None
+        self.twins.discard()
         break_cycles(self.miscalculations, self.processes, self.standbys, self._outsiders, self)
 
     # Scheduling
@@ -374,6 +379,8 @@ class FaultScheduler:
             self._stage = ActiveStage(self._world, window, self.interpreter.change, self._hasten)
         self._record(now_us, window, True)
         self.interpreter.change(now_us, window)
+        if named_twins([fault]):
+            self.twins.review(now_us)
         self.processes.strike(now_us, window)
         if any(window.of(Miscalculate)):
             nodes = [host.id for host in window.hosts if host.kind == "validator"]
@@ -446,6 +453,9 @@ class FaultScheduler:
         window.processes_at_end = window.processes()
         self._record(now_us, window, False)
         self.interpreter.change(now_us, window)
+        if named_twins([window.planned.fault]):
+            self.twins.review(now_us)
+            self.interpreter.emit_impairments(now_us)  # the validator has lost its twin's links
         self.processes.release(now_us, window)
         if any(window.of(Intrude)):
             self._outsiders.stop(window)

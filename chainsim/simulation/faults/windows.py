@@ -251,7 +251,7 @@ class Window:
             if any((host, city) in self._sites_of(name) for name in group):
                 return number
         is_spare = city != self._first_cities.get(host, city)
-        if host.kind != "validator":
+        if host.kind not in ("validator", "twin"):
             party_node = self._world.network.hosts.get(host.house)
             if party_node is None or party_node is host:  # its party has no node, or none yet
                 return None

@@ -341,7 +341,7 @@ class Readings(GivesHints):
 
     def _validator(self, node: str) -> Validator | None:
         """A validator's process; None while it is down. Raises ``WrongUse`` for other names."""
-        if self._id(node) not in self.nodes:
+        if self._id(node) not in [host.id for host in self._ledger_hosts()]:
             raise WrongUse(f'unknown validator "{node}"{did_you_mean(str(node), self.nodes)}')
         process = self._host(node).node
         assert process is None or isinstance(process, Validator)
@@ -364,7 +364,12 @@ class Readings(GivesHints):
         return {host.id: host.node.status() for host in self._running()}  # type: ignore[union-attr]
 
     def _running(self) -> list[SimHost]:
-        return [host for host in self._simulation.world.validators if host.node is not None]
+        return [host for host in self._ledger_hosts() if host.node is not None]
+
+    def _ledger_hosts(self) -> list[SimHost]:
+        """The hosts of the validators, and of their twins."""
+        world = self._simulation.world
+        return [*world.validators, *world.faults.twins.hosts.values()]
 
 
 def _check_names(ledger: Ledger, account: str, asset: str) -> None:

@@ -129,6 +129,8 @@ class Stepper:
         scenario = self.recording.whole()
         further = (SPECIFICATION,) if has_specification(scenario) else ()
         self.simulation = build(scenario, recorder, memoise=self._memoise, further=further)
+        for kind in MILESTONES:
+            self.simulation.world.faults.twins.recorder.subscribe(kind, self._on_record)
         self.simulation.measurement.forks.logs.expect_faults()
         self.simulation.world.faults.choosers = self.choosers
         self.recording.attach(self.simulation)

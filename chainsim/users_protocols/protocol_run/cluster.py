@@ -24,6 +24,7 @@ from chainsim.users_protocols.protocol_run.programs.node_program import NodeProg
 from chainsim.users_protocols.protocol_run.programs.pipe_program import PipeProgram
 from chainsim.users_protocols.protocol_run.programs.program import Effects, Program
 from consensus.declaring.external import command_of
+from consensus.types import TWIN
 from scenarios.derived_facts import protocol_declaration
 from scenarios.schema import Scenario
 from scenarios.tables import schedule_spec as steps
@@ -96,8 +97,8 @@ class Cluster:
             self.ids, self.log, digest_of, partial(_in_flight_sizes, self.sent), self.program.fail
         )
         self.processes: Final[dict[str, Process]] = {}
-        for place, name in enumerate((*self.ids, *(id_ + steps.TWIN for id_ in byzantine))):
-            id_ = name.removesuffix(steps.TWIN)
+        for place, name in enumerate((*self.ids, *(id_ + TWIN for id_ in byzantine))):
+            id_ = name.removesuffix(TWIN)
             self.processes[name] = Process(
                 self.shared, name, id_, place, is_byzantine=id_ in byzantine
             )

@@ -9,7 +9,7 @@ class RunTwins(Behaviour):
 
     NAME = "twins"
     DEED = "ran as two copies with the same key"
-    OPTIONS = ("groups",)
+    OPTIONS = ("groups", "named")
     SAMPLING = Sampling(varies=("groups",))
     READS_MESSAGES = False
     HAS_TWIN = True

@@ -10,13 +10,13 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from consensus.declaring.lookup import is_external
-from consensus.types import max_byzantine
+from consensus.types import TWIN, max_byzantine
 from scenarios.derived_facts import protocol_declaration, seats
 from scenarios.errors import ScenarioError, unknown
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.expect_spec import Expect
-from scenarios.tables.schedule_spec import TWIN, Deliver, Lie, Reboot, Reset, Step
+from scenarios.tables.schedule_spec import Deliver, Lie, Reboot, Reset, Step
 
 
 def schedule_problems(scenario: Scenario) -> Iterator[ScenarioError]:

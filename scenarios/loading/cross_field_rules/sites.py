@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 from scenarios.derived_facts import ledger_nodes, light_observers
 from scenarios.errors import ScenarioError, quoted, unknown
+from scenarios.loading.cross_field_rules.twins import missing_twin_problem, twins_of
 from scenarios.places.cities import client_cities
 from scenarios.places.sites import NEAREST, addressed_steps, stated_routes, stated_standbys
 from scenarios.plan.newcomers import all_ledger_nodes, newcomers
@@ -37,6 +38,16 @@ def entry_problems(scenario: Scenario) -> Iterator[ScenarioError]:
                 yield from entry_node_problems(scenario, place, name)
             seen.add(name)
     for path, name in addressed_steps(scenario):
+        yield from via_problems(scenario, path, name)
+
+
+def via_problems(scenario: Scenario, path: str, name: str) -> Iterator[ScenarioError]:
+    """Report a name that can't be the entry node of a step. It may be a validator's twin."""
+    if name in twins_of(scenario):
+        return
+    if problem := missing_twin_problem(scenario, name):
+        yield ScenarioError(path, problem)
+    else:
         yield from entry_node_problems(scenario, path, name)
 
 

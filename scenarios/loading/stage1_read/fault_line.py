@@ -15,6 +15,7 @@ from nodes.byzantine import BEHAVIOURS
 from scenarios.derived_facts import protocol_declaration
 from scenarios.errors import ScenarioError, ScenarioErrors, lines_by_group, quoted, typo_hint
 from scenarios.faults import FAULTS, Fault, client
+from scenarios.faults.byzantine import named_twins
 from scenarios.loading.cross_field_rules.placement import occupied_cities
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.loading.user_notation.notation import Notation
@@ -89,8 +90,11 @@ def read_fault(table: dict[str, Any], scenario: Scenario, plain: Plain) -> Fault
 def single_fault_problems(fault: Fault, scenario: Scenario) -> list[ScenarioError]:
     """The errors that a fault has as the only fault of a scenario. Messages name it by its kind."""
     errors = []
-    for error in problems(replace(without_business(scenario), faults=(fault,))):
-        if error.path.startswith("faults"):
+    # The fault may name a twin, so keep the faults that start twins, but ignore their own errors.
+    twins = [other for other in scenario.faults if named_twins([other])]
+    others = tuple(f"faults[{index}]" for index in range(1, len(twins) + 1))
+    for error in problems(replace(without_business(scenario), faults=(fault, *twins))):
+        if error.path.startswith("faults") and not error.path.startswith(others):
             path = error.path.replace("faults[0]", fault.kind)
             errors.append(ScenarioError(path, error.message.replace("faults[0]", fault.kind)))
     return errors

@@ -29,7 +29,7 @@ from chainsim.explore.protocol.directed.value_tracking import Statement
 from chainsim.users_protocols.protocol_run.messages import Message
 from chainsim.users_protocols.protocol_run.process import Process
 from chainsim.users_protocols.protocol_run.trial import snapshot_node
-from scenarios.tables.schedule_spec import TWIN
+from consensus.types import TWIN
 
 MAX_CANDIDATES: Final = 16
 """Maximum number of forgeries tried in one attempt. Attempts to cause a decision are frequent, so

@@ -19,7 +19,7 @@ from chainsim.results.values.schedule import (
 )
 from chainsim.results.wording.schedule_notes import with_blocks
 from chainsim.support.text.quantities import plural
-from scenarios.tables.schedule_spec import TWIN
+from consensus.types import TWIN
 
 MAX_TRUNK: Final = 3
 """The number of shared blocks that the drawing of a fork shows before the branches."""
