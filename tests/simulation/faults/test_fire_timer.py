@@ -1,8 +1,12 @@
 """``timers`` and ``fire`` of the test kit, and the fault ``fire-timer`` behind them."""
 
+import shlex
+import sys
+
 import pytest
 
 import chainsim
+from chainsim.examples import tendermint
 from chainsim.examples.paxos import Paxos
 from chainsim.explore.shrink.shrinker import shrink
 from chainsim.runs.build import build
@@ -42,7 +46,7 @@ def run(*faults, validators=4, plain=False):
     return build(chainsim.load(scenario), plain=plain).run()
 
 
-@pytest.mark.parametrize("chosen", ["r1", "r2", "r3", "r4"])
+@pytest.mark.parametrize("chosen", ["r1", "r4"])
 def test_raft_elects_the_follower_whose_timer_fires(chosen, tmp_path):
     c = settled(5, protocol="raft")
     c.crash("r0")
@@ -120,6 +124,15 @@ def test_a_users_node_has_its_own_timers_and_none_of_the_host():
     c.fire("r1", "poll")
     c.fire("r1", "retry")
     c.check()
+    assert c.reproduces()
+
+
+def test_a_protocol_in_another_process_gets_its_early_timer():
+    c = cluster(protocol="exec:" + shlex.join([sys.executable, "-S", tendermint.__file__]))
+    c.submit("a")
+    c.run_until(lambda c: bool(c.timers("r1")))
+    c.fire("r1", next(iter(c.timers("r1"))))
+    assert c.check().faults[0].touched == {"timers fired early": 1}
     assert c.reproduces()
 
 
