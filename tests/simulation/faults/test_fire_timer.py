@@ -244,3 +244,17 @@ def test_a_time_out_without_work_is_caught_and_shrinks_to_its_timer():
         c.check("no-needless-view-change")
     (fault,) = shrink(c.scenario, "no-needless-view-change").scenario.faults
     assert (fault.kind, fault.timer, len(fault.selectors())) == ("fire-timer", "request", 1)
+
+
+@both_protocols
+def test_a_named_twin_has_timers_of_its_own(protocol, timer):
+    c = cluster(protocol=protocol)
+    twin = c.twin("r1")
+    with c.hold("commit"):
+        c.submit("a", via=twin)
+        await_timer(c, timer, twin)
+        c.fire(twin, timer)
+        c.run_for("50ms")
+        assert (c.replica(twin).view, c.replica("r1").view) == (1, 0)
+    c.check()
+    assert c.reproduces()
