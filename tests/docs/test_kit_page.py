@@ -13,7 +13,7 @@ def test_the_tests_of_the_guide_pass_without_a_warning(pytester):
     examples = [block.text for block in blocks(GUIDE) if " test_kit.py\n" in block.text]
     pytester.makepyfile(test_kit="\n\n".join(examples))
     result = pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin")
-    result.assert_outcomes(passed=13, warnings=0)
+    result.assert_outcomes(passed=14, warnings=0)
 
 
 REFERENCE = (ROOT / "docs/reference/harness.md").read_text("utf-8")
