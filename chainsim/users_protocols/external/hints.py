@@ -10,7 +10,7 @@ one name is local, or is imported only under ``TYPE_CHECKING``.
 import builtins
 import sys
 import typing
-from annotationlib import Format, get_annotations
+from annotationlib import Format, call_evaluate_function, get_annotations
 from functools import cache
 from typing import Annotated, Any, Final, ForwardRef, Literal, Union, get_args, get_origin
 
@@ -82,7 +82,7 @@ def _unwrap_hint(hint: Any, names: _Names) -> tuple[Any, ...]:
     """Unwrap a string annotation, union, alias or other wrapper by one level. Returns the types
     inside it, or () if ``hint`` is no wrapper."""
     if isinstance(hint, ForwardRef):
-        return (hint.__forward_arg__,)
+        return (_evaluate(hint, names),)
     if isinstance(hint, str):
         return (eval(hint, {}, names),)  # noqa: S307 (as typing.get_type_hints does)
     origin = get_origin(hint)
@@ -92,6 +92,19 @@ def _unwrap_hint(hint: Any, names: _Names) -> tuple[Any, ...]:
         return get_args(hint)[:1]
     if hasattr(hint, "__supertype__"):  # NewType
         return (hint.__supertype__,)
-    if hasattr(hint, "__value__"):  # type X = …, perhaps with parameters
-        return (hint.__value__,)
+    if hasattr(hint, "evaluate_value"):  # type X = …, which is deferred too
+        return (call_evaluate_function(hint.evaluate_value, Format.FORWARDREF),)
     return ()
+
+
+def _evaluate(reference: ForwardRef, names: _Names) -> Any:
+    """Evaluate a deferred annotation, taking each name that it lacks from ``names``. Its text alone
+    won't do, because Python has put placeholders there for the parts that it could evaluate."""
+    supplied: dict[str, Any] = {}
+    while True:
+        try:
+            return reference.evaluate(locals=supplied)
+        except NameError as error:
+            if error.name is None or error.name in supplied:
+                raise
+            supplied[error.name] = names[error.name]
