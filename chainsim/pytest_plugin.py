@@ -4,8 +4,8 @@
 - The fixture ``network`` is its counterpart for async tests under pytest-trio.
 - ``@pytest.mark.seeds(50)`` runs a test for each of 50 seeds; ``--chainsim-seeds N`` (or ``N:M``)
   overrides the range.
-- A test fails at its end if one of its faults had no effect, or if it overlooked a violation.
-  With ``seeds``, a fault must have an effect under one of them.
+- A test fails at its end if one of its faults had no effect, or if it overlooked a violation
+  or a refusal. With ``seeds``, a fault must have an effect under one of them.
 - A failed test's clusters are saved in ``runs/``, and the report shows how to replay them. If the
   test process is killed, even by SIGKILL, that hint goes to standard error.
 
@@ -144,6 +144,9 @@ class _FaultsOfSeeds:
         """For each fault of the running test: the complaint, or "" if it had an effect."""
         self._reported: Final = defaultdict[str, list[dict[str, str]]](list)
         """For each test, the same for each seed that has ended."""
+        self._has_returned = False
+        """Whether a test function has ended, and has no report yet. A subtest's report looks the
+        same as that one, but comes at another time."""
 
     def note(self, faults: Sequence[Oversight]) -> None:
         """Keeps the faults of the running test for its report. One line may inject several."""
@@ -157,12 +160,18 @@ class _FaultsOfSeeds:
         self._selected.update(map(_test_without_seed, session.items))
 
     @pytest.hookimpl(hookwrapper=True)
+    def pytest_runtest_call(self) -> Generator[None, Result[Any]]:
+        yield
+        self._has_returned = True
+
+    @pytest.hookimpl(hookwrapper=True)
     def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Result[Any]]:
         outcome = yield
+        has_returned, self._has_returned = self._has_returned, False
         test = _test_without_seed(item)
         if test and outcome.excinfo is None:
             report = outcome.get_result()
-            if report.when == "call" or (report.when == "setup" and not report.passed):
+            if has_returned or (report.when == "setup" and not report.passed):
                 report.chainsim_faults = test, self._selected[test], self._running
                 self._running = {}
 

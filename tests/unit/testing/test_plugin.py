@@ -226,6 +226,29 @@ def test_seeds_marker_creates_one_test_per_seed(pytester: pytest.Pytester) -> No
     result.stdout.fnmatch_lines(["Seed 3, *"])
 
 
+SUBTESTS = """
+import pytest
+
+@pytest.mark.seeds(2)
+@pytest.mark.parametrize("acts_under", [1, None])
+def test_it(cluster, subtests, chainsim_seed, acts_under):
+    c = cluster()
+    c.drop("commit" if chainsim_seed == acts_under else "new-view", to="r3")
+    c.submit("a")
+    c.run_until("final")
+    for _ in range(2):
+        with subtests.test():
+            pass
+"""
+
+
+@pytest.mark.slow
+def test_subtests_do_not_count_as_seeds(pytester: pytest.Pytester) -> None:
+    result = run(pytester, SUBTESTS)
+    result.assert_outcomes(passed=3, failed=1)
+    result.stdout.fnmatch_lines(["FAILED *::test_it[[]seed1-None[]]*"])
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("option", "passed", "failed"), [("2", 2, 0), ("3:9", 5, 1), ("10:12", 2, 0)]
