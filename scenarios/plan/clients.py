@@ -11,7 +11,7 @@ import msgspec
 
 from scenarios.derived_facts import ledger_nodes, light_observers
 from scenarios.faults import Fault
-from scenarios.plan.attackers import client_parties
+from scenarios.plan.attackers import client_parties, validator_clients
 from scenarios.plan.membership import council_secretary
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries
@@ -39,10 +39,11 @@ def active_parties(scenario: Scenario, plan: Collection[Submission]) -> list[str
     names. If genesis has at most ``FEW_PARTIES`` and there is room, all of them get one."""
     listed = client_parties(scenario)
     needed = sending_parties(scenario, plan)
+    clients = listed | validator_clients(scenario)
+    needed += (clients[name] for _, name in fault_selectors(scenario) if name in clients)
     everybody = list(dict.fromkeys((*listed.values(), *needed)))
     if len(listed) <= FEW_PARTIES and len(everybody) <= room_for_clients(scenario):
         return everybody
-    needed += (listed[name] for _, name in fault_selectors(scenario) if name in listed)
     return list(dict.fromkeys(needed))
 
 

@@ -16,7 +16,7 @@ from consensus.types import TWIN, original_of
 from scenarios.derived_facts import ledger_nodes, light_observers, seats
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.market.raw_genesis import RawGenesis
-from scenarios.plan.attackers import client_parties
+from scenarios.plan.attackers import client_parties, validator_clients
 from scenarios.plan.newcomers import newcomers
 from scenarios.schema import Scenario
 from scenarios.syntax.party_names import NameIndex, distinct_names
@@ -57,7 +57,7 @@ class NodeNames:
         nodes = (*ledger_nodes(scenario), *light_observers(scenario))
         named = [(node.id, node.name) for node in nodes]
         named += ((party.id, party.name or "") for party in merged_genesis(scenario).parties)
-        named += ((id_, "") for id_ in (*clients, *late.parties))
+        named += ((id_, "") for id_ in (*clients, *validator_clients(scenario), *late.parties))
         return cls([seat.id for seat in seats(scenario)], named, cities)
 
     @classmethod

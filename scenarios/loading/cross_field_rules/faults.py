@@ -26,7 +26,7 @@ from scenarios.faults.process import Diverge
 from scenarios.loading.cross_field_rules.fault_budget import budget_problems, selected_count
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged_genesis
-from scenarios.plan.attackers import client_parties
+from scenarios.plan.attackers import client_parties, validator_clients
 from scenarios.plan.newcomers import all_ledger_nodes, newcomers
 from scenarios.plan.seats import has_seat_verbs, register_for_faults
 from scenarios.plan.selectors import corruptible_nodes
@@ -128,7 +128,7 @@ def _divergence_problems(scenario: Scenario) -> Iterator[ScenarioError]:
             yield ScenarioError(path, "diverge needs a balance, but there are no assets; remove it")
         # ``others`` are the nodes without a ledger. Unknown names are reported by another rule.
         others = {*client_parties(scenario), *(node.id for node in light_observers(scenario))}
-        others |= set(newcomers(scenario).parties)
+        others |= {*newcomers(scenario).parties, *validator_clients(scenario)}
         others -= {node.id for node in all_ledger_nodes(scenario)}
         for selector in fault.selectors():
             if selector in others:
