@@ -25,6 +25,8 @@ Arrival = tuple[int, int, Any, Message, "Claims"]
 """A buffered message: (undelayed arrival time, event id, ``links.Target``, message, claims)."""
 Chooser = Callable[[int, int, Identity, Message], bool]
 """(number among the matches, time, identity, message) -> whether a fault acts on the message."""
+Selections = dict[tuple[int, int], dict[tuple[str, int], int]]
+"""(sender, receiver) -> (type, sequence number) -> when a fault last acted on such a message."""
 
 
 class Clogged:
@@ -136,7 +138,7 @@ class Picker:
 class Mangler:
     """Matches messages against a ``mangle`` fault's filter, counting matches for ``nth``."""
 
-    __slots__ = ("action", "chance", "picker", "seen")
+    __slots__ = ("action", "chance", "picker", "seen", "selections")
 
     def __init__(self, action: Mangle, chance: int, picker: Picker | None = None) -> None:
         self.action: Final = action
@@ -144,6 +146,13 @@ class Mangler:
         self.chance: Final = chance
         """The probability, in units of ``2**-CHANCE_BITS``."""
         self.seen = 0
+        self.selections: Selections | None = None
+        """None unless a test needs them, because they grow with the chain."""
+
+    def note_selected(self, now_us: int, identity: Identity, message: Message) -> None:
+        """Note that the fault acts on a message."""
+        if self.selections is not None:
+            self.selections.setdefault(identity[:2], {})[message.TYPE, message.slot()[1]] = now_us
 
     @property
     def counted(self) -> int:

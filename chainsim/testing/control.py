@@ -28,7 +28,6 @@ from chainsim.results.judging.named_checks import (
     unjudged_complaints,
     unmet_limits,
 )
-from chainsim.results.judging.outcome import name_selects_check
 from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.assembly.settings import world_settings
 from chainsim.runs.follow_ups.needs import NOTHING, Needs, for_figures
@@ -44,6 +43,7 @@ from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.failure_reports import black_box, verdict
 from chainsim.testing.false_passes import used_clusters
 from chainsim.testing.false_passes.oversights import Oversight, Oversights, Review
+from chainsim.testing.false_passes.refusals import UnreadRefusals
 from chainsim.testing.false_passes.unfinished import Wait, claims_progress, provisionally
 from chainsim.testing.operations.fault_operations import Injected
 from chainsim.testing.operations.queries import Readings
@@ -130,6 +130,7 @@ class Cluster(TimerOperations):
             lambda length_us: self._run(self.now_us + length_us),
             lambda: self._oversights.note_read(self._simulation.world),
             self._not_reached,
+            UnreadRefusals(self._recording),
         )
         self._sessions: Final[dict[str, PartySession]] = {}
         used_clusters.note(self)  # so that the cluster is examined when the test ends
@@ -369,16 +370,19 @@ class Cluster(TimerOperations):
         has_booted = self._stepper.now_us >= 0
         needs = for_figures(limit.name for limit in limits_among(names, base))
         result = self._judge(needs, is_concluded=has_booted and wait.is_conclusive())
-        for name in names or ("safety",):
-            self._oversights.note_seen(
-                check for check in result.checks if name_selects_check(name, check.name, check.kind)
-            )
+        self._oversights.note_seen(result.checks, names)
         errors = named_complaints(result, base, names) if names else complaints(result, base.expect)
         self.unmet_limits = unmet_limits(result, base, names)
         waited_us = self._simulation.world.now_us - wait.start_us
         if wait.unserved:
             parties = join_with_and(first_few(wait.unserved))
             errors.append(f"liveness: a request of {parties} is still open: {self._stall()}")
+        if wait.stuck:
+            nodes = join_with_and(first_few(wait.stuck))
+            errors.append(
+                f"liveness: {nodes} did not catch up, although no rule withheld a message that was "
+                f"needed for that: {self._stall()}"
+            )
         if any(error.startswith("liveness") for error in errors):
             errors.append(verdict.progress_advice(waited_us))
         if errors:
@@ -389,9 +393,8 @@ class Cluster(TimerOperations):
 
     def _run_on(self, until_us: int, wait: Wait) -> None:
         """Run to ``until_us``, or else to the moment at which ``settle`` would return."""
-        world = self._simulation.world
-        self._run(until_us, stop=None if world.settled() else world.settled)
-        if world.settled():
+        self._run(until_us, stop=None if self._is_settled() else self._is_settled)
+        if self._is_settled():
             self._wait_for_disks(self.now_us + wait.patience_us)
 
     def _require_tested(self, names: Sequence[str], result: RunResult) -> None:
@@ -418,18 +421,19 @@ class Cluster(TimerOperations):
         # A test is searched for unseen violations and idle faults at its end. A script has no such
         # end, so search now.
         if not used_clusters.is_test_running():
-            review = self._review()
+            review = self._review(is_over=False)
             if oversights := [*review.flaws, *review.idle]:
                 raise WrongUse("\n".join(map(str, oversights)))
 
-    def _review(self) -> Review:
+    def _review(self, *, is_over: bool = True) -> Review:
         """Return reasons why a passing test may have proved nothing, such as a violation that it
-        never looked at, or a fault without effect. They fail the test when it ends."""
+        never looked at, or a fault without effect. They fail the test when it ``is_over``."""
         if self._stepper.has_raised:
             return Review()  # the test has caught that error, and the run can't be judged
         with provisionally(self._simulation):
             review = self._oversights.review(self._simulation, self._recording)
         flaws = [*review.flaws, *self._faults_left_by_cancellation()]
+        flaws += self._controls.refusals.unread(is_over=is_over)
         if self._invariants and self._stepper.now_us < 0:
             text = "always was never evaluated: let this cluster run"
             flaws.append(Oversight(self._oversights.created, text))

@@ -192,7 +192,10 @@ def _selects(
     rule.touched.matches = max(rule.touched.matches, mangler.seen)
     if is_match and mangler.picker is not None:
         is_match = mangler.picker.picks(now_us, identity, message)
-    return is_match and _draw_chance(mangler.chance, rule, identity, draws)
+    is_selected = is_match and _draw_chance(mangler.chance, rule, identity, draws)
+    if is_selected:
+        mangler.note_selected(now_us, identity, message)
+    return is_selected
 
 
 def _draw_chance(chance: int, rule: LinkRule, identity: Identity, draws: Draws) -> bool:

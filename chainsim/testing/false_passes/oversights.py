@@ -13,7 +13,7 @@ from msgspec.structs import asdict
 from chainsim.checks.base import CheckResult
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.expectations import tolerated
-from chainsim.results.judging.outcome import SAFETY_KINDS
+from chainsim.results.judging.outcome import SAFETY_KINDS, name_selects_check
 from chainsim.results.values.nodes import FaultLine
 from chainsim.runs.build import Simulation
 from chainsim.runs.live_business.recording import Recording
@@ -82,7 +82,8 @@ class Oversights:
         """Fault index -> where it was injected, if a cancellation ended its ``with`` block."""
         self.result: RunResult | None = None
         """The result that the test last asked for; None once the run has continued."""
-        self.has_seen_failure = False
+        self._excused: Final[set[str]] = set()
+        """The names of the checks that had failed when the test last saw a violation."""
         self._crossed: Final[set[int]] = set()
         """The indices of the faults on links that were active during a party's read."""
 
@@ -96,10 +97,14 @@ class Oversights:
         active = (span.planned for span in world.faults.active)
         self._crossed.update(planned.index for planned in active if planned.fault.CUTS_LINKS)
 
-    def note_seen(self, checks: Iterable[CheckResult]) -> None:
-        """Note that the test has been shown the verdicts of ``checks``."""
-        if _violated(checks):
-            self.has_seen_failure = True
+    def note_seen(self, checks: Iterable[CheckResult], names: Sequence[str] = ()) -> None:
+        """Note that the test has been shown the verdicts that ``names`` select among ``checks``, by
+        default all. One violation usually fails several checks, so seeing it excuses all that have
+        failed so far. It doesn't excuse those that fail later."""
+        violated = _violated(checks)
+        for name in names or ("safety",):
+            if any(name_selects_check(name, check.name, check.kind) for check in violated):
+                self._excused.update(check.name for check in violated)
 
     def watched(self, result: RunResult) -> RunResult:
         """Return ``result``, in a form that notes when the test reads a violation from it."""
@@ -147,11 +152,11 @@ class Oversights:
 
     def _unseen_violations(self, simulation: Simulation) -> Iterator[Oversight]:
         """Yield a violation of safety, unless the test or its scenario expects one."""
-        if self.has_seen_failure:
-            return
         checks = simulation.verdicts() if self.result is None else self.result.checks
         broken = [
-            check for check in _violated(checks) if not tolerated(check, simulation.scenario.expect)
+            check
+            for check in _violated(checks)
+            if check.name not in self._excused and not tolerated(check, simulation.scenario.expect)
         ]
         if broken:
             text = (
@@ -170,7 +175,7 @@ class _WatchedResult(RunResult, frozen=True, dict=True):
         value = super().__getattribute__(name)
         is_shown = name in _VERDICTS and value is not None  # ``fork`` shows only a fork
         if is_shown and (oversights := self.__dict__.get("oversights")):
-            oversights.has_seen_failure = True
+            oversights.note_seen(super().__getattribute__("checks"))
         return value
 
 

@@ -33,6 +33,7 @@ from chainsim.testing.arguments.predicates import Predicates, require_function
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.failure_reports import black_box
 from chainsim.testing.false_passes import used_clusters
+from chainsim.testing.false_passes.laggards import is_settled
 from chainsim.testing.false_passes.oversights import Oversights, Review
 from chainsim.testing.operations.queries import Readings
 from chainsim.trace.records import MessageMoved, Record
@@ -202,15 +203,18 @@ class TimeOperations(Readings, ABC):
             self._stepper.watch = None
 
     def settle(self, within: Duration = "60s") -> None:
-        """Run until the network has no work left, without waiting for late messages. Raises
-        ``NotReached`` after ``within``, by default 60 s."""
-        world, within_us = self._simulation.world, duration_us(within)
+        """Run until the network has no work left, without waiting for late messages, or for a node
+        that is down or cut off. Raises ``NotReached`` after ``within``, by default 60 s."""
+        within_us = duration_us(within)
         until_us = self.now_us + within_us
-        self._run(until_us, stop=world.settled)
-        if not world.settled():
+        self._run(until_us, stop=self._is_settled)
+        if not self._is_settled():
             raise self._not_reached("the network didn't settle", within_us)
         if not self._wait_for_disks(until_us):
             raise self._not_reached("the last block wasn't stored", within_us)
+
+    def _is_settled(self) -> bool:
+        return is_settled(self._simulation)
 
     def _wait_for_disks(self, until_us: int) -> bool:
         """Run until the executed blocks are durable, because ``history`` has only those. Returns
@@ -227,7 +231,7 @@ class TimeOperations(Readings, ABC):
             )
 
         if not are_stored():
-            self._run(until_us, stop=lambda: are_stored() and world.settled())
+            self._run(until_us, stop=lambda: are_stored() and self._is_settled())
         return are_stored()
 
     def run(self) -> RunResult:

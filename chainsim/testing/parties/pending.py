@@ -18,6 +18,7 @@ from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.hints import GivesHints
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.verbs import remark, shortfall, stop_reason
+from chainsim.testing.false_passes.refusals import UnreadRefusals
 from chainsim.testing.stepping.stepper import Stepper
 from chainsim.trace import records
 from nodes.ledger.store.kinds import REFERENCE
@@ -166,7 +167,7 @@ class Unsent(Pending):
 class PendingVerb(Pending):
     """The verb that the test sent last. Its result is that of the transaction that decided it."""
 
-    def __init__(self, stepper: Stepper) -> None:
+    def __init__(self, stepper: Stepper, refusals: UnreadRefusals) -> None:
         recording = stepper.recording
         sent = recording.sent[-1]
         due_us = sent.submissions[-1].at_us
@@ -176,6 +177,8 @@ class PendingVerb(Pending):
             due_us += 2 * CATCH_UP_US  # before the vote, and after it
         super().__init__(stepper, str(recording.verbs[-1]), due_us)
         self._index: Final = len(recording.verbs) - 1
+        self._refusals: Final = refusals
+        refusals.note_sent(self._index)
         self._ticket: Ticket | None = None
         # A verb of a single transaction can show its request number before it has a result.
         if len(sent.submissions) == 1 and sent.run and sent.run.steps[0].state == "sent":
@@ -189,7 +192,7 @@ class PendingVerb(Pending):
     def result(self) -> Result:
         sent = self._stepper.recording.sent[self._index]
         if sent.outcome is not None:
-            return verb_result(self._stepper, sent)
+            return self._refusals.watched(self._index, verb_result(self._stepper, sent))
         number = self._stepper.request(self._ticket).number if self._ticket else None
         intent = _intent(self._stepper, sent.original.submissions[-1].operation)
         result = _result(self._stepper, intent, Result(number=number or None))

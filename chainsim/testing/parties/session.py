@@ -20,6 +20,7 @@ from chainsim.results.history.request_log import Ticket
 from chainsim.support.user_warnings import warn_at_user_line
 from chainsim.testing.arguments.faults import read_table
 from chainsim.testing.errors import WrongUse, as_wrong_use
+from chainsim.testing.false_passes.refusals import UnreadRefusals
 from chainsim.testing.parties.pending import (
     Pending,
     PendingTransaction,
@@ -73,6 +74,8 @@ class Controls(NamedTuple):
     """Notes that a party reads the ledger now."""
     not_reached: Callable[[str, int], Exception]
     """Returns the error for a wait that timed out, given a message and the length of the wait."""
+    refusals: UnreadRefusals
+    """Notes which results of verbs the test reads."""
 
 
 class PartySession:
@@ -101,7 +104,7 @@ class PartySession:
             require_clear_price(fields, self.cluster.debts())
             rewrite_typed_fields(fields, self._stepper.simulation.scenario)
             self.cluster.send_verb(read_table(Verb, fields, ""))
-        self.last = [PendingVerb(self._stepper)]  # a handle on the verb that was just sent
+        self.last = [PendingVerb(self._stepper, self.cluster.refusals)]
         return self.last[0]
 
     def submit(
@@ -229,6 +232,12 @@ class PartySession:
         ``Lookup`` has the height of the ledger that answered, and the result, or None if there is
         no result (yet).
         """
+        lookup = self._look_up(key)
+        if lookup.receipt is not None:
+            self.cluster.refusals.note_lookup(self.party, lookup.receipt)
+        return lookup
+
+    def _look_up(self, key: str | int) -> Lookup:
         from chainsim.processes.deployed import queries
         from chainsim.processes.deployed.reading import Lookup
 

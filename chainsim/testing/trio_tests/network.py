@@ -70,9 +70,9 @@ class Network(Cluster):
         if (base.workload or base.faults) and not is_played():
             self._run(max(self.now_us, base.duration), stop=is_played)
         # The world is settled once no request is open.
-        if not world.settled():
-            self._run(self.now_us + SETTLING_US, stop=world.settled)
-        if world.settled():
+        if not self._is_settled():
+            self._run(self.now_us + SETTLING_US, stop=self._is_settled)
+        if self._is_settled():
             self._wait_for_disks(self.now_us + SETTLING_US)
         self._simulation.measurement.is_played = True
         self.check(*names)

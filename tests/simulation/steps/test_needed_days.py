@@ -199,7 +199,7 @@ def test_a_saved_scenario_without_days_repeats_without_them(write, name):
 @pytest.mark.slow
 def test_a_session_saved_after_a_refusal_for_lack_of_a_day_keeps_it(tmp_path):
     net = cluster(scenario=text_of())
-    net.party("north").pay("10 USD SLOW", to="south")
+    assert net.party("north").pay("10 USD SLOW", to="south").code == "E_WINDOW"
     net.run_for("5s")
     net.save(tmp_path / "session.toml")
     with pytest.warns(chainsim.ScenarioWarning, match='kind = "days"'):

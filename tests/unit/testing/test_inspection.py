@@ -186,7 +186,7 @@ def test_failing_settle_does_not_blame_the_protocol_for_an_isolated_validator() 
     c = cluster()
     c.restart("r2")
     c.isolate("r3")
-    c.submit("a")
+    c.submit("a", via="r3")
     with pytest.raises(NotReached, match="isolate fault at r3 is still active") as caught:
         c.settle("5s")
     assert "protocol" not in str(caught.value)

@@ -4,9 +4,12 @@ from typing import Any
 
 import pytest
 import trio
+from msgspec.structs import asdict, replace
 
-from chainsim.testing import Cluster, WrongUse, cluster
+from chainsim.processes.deployed.intents import Result
+from chainsim.testing import CheckFailed, Cluster, WrongUse, cluster
 from chainsim.testing.false_passes import used_clusters
+from consensus.pbft.replica import Replica
 from tests.sources import ROOT
 
 pytestmark = pytest.mark.slow
@@ -160,6 +163,81 @@ def test_a_violation_is_seen_only_by_reading_a_verdict(call: str, read: str, is_
     c = forked()
     getattr(getattr(c, call)(), read)
     assert len(overlooked(c)) == (0 if is_seen else 1)
+
+
+@pytest.mark.parametrize("by_result", [False, True])
+def test_a_seen_violation_does_not_excuse_a_check_that_fails_later(by_result: bool) -> None:
+    c = cluster(protocol=Forgetful)
+    c.drop("commit", view=0, to=["r1", "r2", "r3"])
+    c.submit("a")
+    c.run_until("executed", node="r0")
+    c.isolate("r0")
+    c.change_view("r1")
+    c.run_for("5ms")
+    early = c.result()
+    if not by_result:
+        with pytest.raises(CheckFailed):
+            c.check("specification")
+        assert overlooked(c) == []
+    c.change_view("r2", "r3")
+    c.run_until("final")
+    assert not (by_result and early.ok)
+    assert ["agreement" in text for text in overlooked(c)] == [True]
+    assert (c.result().ok, overlooked(c)) == (False, [])
+
+
+class Forgetful(Replica):
+    DECLARATION = Replica.DECLARATION
+
+    def before_signing(self, message: Any) -> Any:
+        return replace(message, prepared=()) if message.type == "view-change" else message
+
+
+TOO_MUCH = "900000000000000 PKR"
+
+
+@pytest.mark.parametrize(
+    ("read", "is_seen"),
+    [
+        (lambda party, sent: None, False),
+        (lambda party, sent: (sent.done, sent.latency_us, sent.result.height), False),
+        (lambda party, sent: party.pay("1 PKR", to="dealer-b").ok, False),
+        (lambda party, sent: party.receipt("another"), False),
+        (lambda party, sent: bool(sent), True),
+        (lambda party, sent: sent.result.code, True),
+        (lambda party, sent: party.wait(sent).ok, True),
+        (lambda party, sent: sent.result == Result(), True),
+        (lambda party, sent: party.receipt("x"), True),
+        (lambda party, sent: party.receipt(sent.result.number), True),
+        (lambda party, sent: party.pay(TOO_MUCH, to="dealer-b", reference="x").code, True),
+    ],
+)
+def test_a_refused_verb_is_an_oversight_unless_its_result_is_read(read: Any, is_seen: bool) -> None:
+    c = cluster()
+    party = c.party("dealer-a")
+    sent = party.send.pay(TOO_MUCH, to="dealer-b", reference="x")
+    party.wait(sent)
+    read(party, sent)
+    assert ["E_FREE_BAL" in text for text in overlooked(c)] == ([] if is_seen else [True])
+
+
+def test_a_watched_refusal_equals_a_plain_result() -> None:
+    result = cluster().party("dealer-a").pay(TOO_MUCH, to="dealer-b")
+    plain = Result(**asdict(result))
+    assert (result, plain, result, repr(result)) == (plain, result, replace(result), repr(plain))
+
+
+def test_in_a_script_check_raises_for_a_refusal_that_was_returned_and_not_read(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    with monkeypatch.context() as patch:
+        patch.setattr(used_clusters, "_test", None)
+        c = cluster()
+        c.party("dealer-a").send.pay(TOO_MUCH, to="dealer-b")
+        c.check()  # the script can read the handle only now
+        c.party("dealer-b").pay(TOO_MUCH, to="dealer-a")
+        with pytest.raises(WrongUse, match="has not read its result"):
+            c.check()
 
 
 @pytest.mark.parametrize(

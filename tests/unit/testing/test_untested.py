@@ -122,7 +122,7 @@ async def test_a_refusal_is_false_in_an_async_test(network: Any) -> None:
             assert await net.party("dealer-a").pay("1 PKR", to="dealer-b")
         refused = await net.party("dealer-a").pay(TOO_MUCH, to="dealer-b")
     assert not refused
-    assert type(refused) is Result  # as on a deployed network
+    assert isinstance(refused, Result)  # as on a deployed network
     assert not Result(number=1)  # sent, but unanswered
 
 
