@@ -16,6 +16,7 @@ from chainsim.checks.base import Check, CheckResult
 from chainsim.checks.sometimes import Events
 from chainsim.explore.generate.faults.other_nodes import node_kinds_hit
 from chainsim.explore.generate.market.ledger import has_market
+from chainsim.explore.sweep.changes import Changes
 from chainsim.simulation.status import MessageCounts
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
@@ -50,6 +51,12 @@ OWN_CHECK: Final = "check:"
 MUTABLE: Final = "mutable:"
 IMMUTABLE: Final = "immutable:"
 """Prefixes of the kinds of packet that did, or didn't, offer an attacker a field to alter."""
+FAULT: Final = "fault:"
+"""The prefix for a kind of fault that began."""
+EFFECT: Final = "effect:"
+"""The prefix for a kind of fault that did something, such as losing a message."""
+CHANGE: Final = "change:"
+"""The prefix for a change of validators or settings that came into force."""
 ATTACK: Final = "attack:"
 """The prefix for a Byzantine behaviour that really carried out its attack."""
 CALL: Final = "call:"
@@ -78,17 +85,21 @@ class Coverage:
             recorder.subscribe(Sent, self._on_packet, (Packet.TYPE,))
         behaviours = enumerate(getattr(fault, "behaviour", "") for fault in scenario.faults)
         self._attacks: Final = {index: name for index, name in behaviours if name}
-        if self._attacks:
-            recorder.subscribe(FaultTouched, self._on_effects)
+        recorder.subscribe(FaultTouched, self._on_effects)
+        self._changes: Final = Changes(scenario)
+        recorder.subscribe(Executed, self._changes.on_executed)
 
     def seen(self, messages: MessageCounts, checks: Iterable[CheckResult]) -> tuple[str, ...]:
         """Return the sorted names of all events that have occurred in the run."""
         names = [f"message:{kind}" for kind, count in messages.sent.items() if count]
         names += [f"dropped:{cause}" for cause, count in messages.dropped_by_cause.items() if count]
         names += [f"claim:{rule}" for check in checks for rule in check.claim_rules]
+        names += [CHANGE + change for change in self._changes.seen]
         return tuple(sorted({*self._seen, *names}))
 
     def _on_effects(self, record: FaultTouched) -> None:
+        if record.touched:
+            self._seen.add(EFFECT + record.kind)
         if record.index in self._attacks and any(deeds.attacked for deeds in record.deeds):
             self._seen.add(ATTACK + self._attacks[record.index])
 
@@ -101,7 +112,7 @@ class Coverage:
         if type(record) is Reached:
             self._seen.add(record.event)
         elif type(record) is FaultChanged:
-            self._seen.add(f"fault:{record.kind}")
+            self._seen.add(FAULT + record.kind)
         if name := self._events.name_of(record):
             self._seen.add(name)
 

@@ -15,7 +15,8 @@ random faults. Terms:
 import msgspec
 
 from chainsim.checks.suite import SPECIFICATION
-from chainsim.explore.sweep.coverage import OWN_CHECK
+from chainsim.explore.sweep.changes import CHANGES
+from chainsim.explore.sweep.coverage import CHANGE, EFFECT, FAULT, OWN_CHECK
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import (
@@ -157,6 +158,14 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     """The faults and options that the sweep's own settings rule out, each with the reason."""
     determinism_not_tested: str = ""
     """Why no new process repeated a run; empty if one did."""
+    effective_faults: dict[str, int] = {}
+    """For each kind of fault that began, the number of seeds in which it had an effect, such as a
+    lost message. Runs of the protocol alone, and seeds resumed from 0.19.0 or earlier, don't
+    count."""
+    effective_changes: dict[str, int] = {}
+    """For each kind of change of validators or settings, the number of seeds in which it came into
+    force; empty if none did. ``new-limit-reached`` counts those in which a block then filled a
+    changed limit."""
 
     def ran_like(self, other: SweepReport) -> bool:
         """Whether two sweeps are known to have made the same runs."""
@@ -233,7 +242,21 @@ def report(job: Job, first_seed: int, varied: dict[str, str], sweep: Sweep) -> S
         unspecified=_why_no_specification(job),
         not_drawn=faults_not_drawn(job),
         determinism_not_tested=_why_not_repeated(job, sweep),
+        effective_faults=_effective_faults(sweep),
+        effective_changes=_effective_changes(sweep),
     )
+
+
+def _effective_faults(sweep: Sweep) -> dict[str, int]:
+    """Count the seeds in which each kind of fault had an effect, in alphabetical order."""
+    begun = sorted(name.removeprefix(FAULT) for name in sweep.coverage if name.startswith(FAULT))
+    return {kind: sweep.coverage[EFFECT + kind] for kind in begun}
+
+
+def _effective_changes(sweep: Sweep) -> dict[str, int]:
+    """Count the seeds in which each kind of change came into force; empty if none did."""
+    seeds = {change: sweep.coverage[CHANGE + change] for change in CHANGES}
+    return seeds if any(seeds.values()) else {}
 
 
 def _why_not_repeated(job: Job, sweep: Sweep) -> str:

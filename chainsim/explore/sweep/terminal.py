@@ -221,8 +221,11 @@ def _coverage_lines(sweep: SweepReport) -> Iterator[Text]:
     # A strategy is a way to generate faults. One that ``mixes`` hands each seed to other
     # strategies.
     if sweep.strategies and STRATEGIES[sweep.strategy].mixes:
-        counts = ", ".join(f"{name} {seeds:,}" for name, seeds in sweep.strategies.items())
-        yield Text(f"  seeds by strategy (a seed may use several): {counts}", style="dim")
+        yield _counts_line("seeds by strategy (a seed may use several)", sweep.strategies)
+    if sweep.effective_faults:
+        yield _counts_line("seeds in which a fault took effect", sweep.effective_faults)
+    if sweep.effective_changes:
+        yield _counts_line("seeds in which a change took effect", sweep.effective_changes)
     if not sweep.failures:
         # Nothing failed, so say how far the runs got, and which lines of the user's protocol never
         # ran. That protocol is either a Python class or an external program (``is_piped``).
@@ -230,6 +233,12 @@ def _coverage_lines(sweep: SweepReport) -> Iterator[Text]:
         lines = reach_lines(reach, sweep.runs, is_node=not sweep.is_piped)
         yield from (Text(f"  {line}") for line in lines)
     yield from (Text(f"  {caveat}", style="yellow") for caveat in caveats(sweep))
+
+
+def _counts_line(heading: str, seeds_by_name: dict[str, int]) -> Text:
+    """Return a line such as "HEADING: crash 12, link 7"."""
+    counts = ", ".join(f"{name} {seeds:,}" for name, seeds in seeds_by_name.items())
+    return Text(f"  {heading}: {counts}", style="dim")
 
 
 def _copyable_line(text: str, style: str = "") -> Text:

@@ -21,6 +21,7 @@ from chainsim.explore.generate.options import why_options_are_fixed
 from chainsim.explore.sweep.coverage import (
     ATTACK,
     CALL,
+    FAULT,
     IMMUTABLE,
     LEADERS,
     MUTABLE,
@@ -214,7 +215,7 @@ def _wanted_faults(job: Job) -> tuple[str, ...]:
     """The coverage names of the protocol events and faults that the sweep should produce."""
     protocol = protocol_declaration(job.base)
     strategy, kinds = STRATEGIES[job.strategy], _drawable_kinds(job)
-    faults = [f"fault:{kind}" for kind in kinds]
+    faults = [FAULT + kind for kind in kinds]
     impossible = {
         *(() if BYZANTINE in kinds else ("misbehaviour",)),
         *(() if strategy.crashes else ("crash", "restart")),
