@@ -61,7 +61,8 @@ class Explore(Table, frozen=True, kw_only=True):
     compactions. Left out: 35 %."""
     configure: Probability | None = None
     """Probability that a run changes consensus settings with the verb ``configure``. Left out: 8 %
-    under PBFT and QBFT, unless ``kinds``, ``expect.within`` or ``expect.checks`` is set."""
+    under PBFT and QBFT with up to 7 validators, unless ``kinds``, ``expect.within`` or
+    ``expect.checks`` is set."""
 
     def __post_init__(self) -> None:
         if self.min_faults > self.max_faults:

@@ -18,8 +18,9 @@ from consensus.common.replica import Replica
 from consensus.messages import Message, PrePrepare
 from consensus.pbft.normal_case import NormalCase
 from consensus.pbft.replica import Replica as PbftReplica
+from consensus.qbft.agreement import Agreement
 from consensus.types import Committee
-from tests.mutants.edits import Row, table
+from tests.mutants.edits import Edit, Row, table
 
 _NO_FAST_PATH = (Ballot, "take_quietly", lambda *_: MORE)
 """Sends every vote through ``counts_vote``, as happens if a variant overrides that hook."""
@@ -98,6 +99,11 @@ def drops_changes(owner: type, name: str) -> AbstractContextManager[None]:
     return swapped((owner, name, method))
 
 
+def _keeps_first_limit(owner: type, name: str) -> Edit:
+    """This method compares a proposal's size with the ``block_max_txs`` of the genesis."""
+    return owner, name, "core.parameters.block_max_txs", "core._first_parameters.block_max_txs"
+
+
 _ROWS: tuple[Row, ...] = (
     ("the votes of a second newcomer don't count", "liveness", one_spare_place),
     ("the votes of a validator that has returned don't count", "liveness", tombstones),
@@ -112,6 +118,14 @@ _ROWS: tuple[Row, ...] = (
         "a replica forgets a change of settings after a state transfer",
         "liveness",
         partial(drops_changes, Membership, "jumped"),
+    ),
+    (
+        "a backup keeps the old block_max_txs",
+        "liveness",
+        (
+            _keeps_first_limit(NormalCase, "on_pre_prepare"),
+            _keeps_first_limit(Agreement, "on_proposal"),
+        ),
     ),
 )
 

@@ -166,7 +166,13 @@ def with_traffic(
     """Add three requests for every two time-outs, from the accounts or clients ``senders``, or else
     from all. They are evenly spaced, so that one arrives within every time-out. Returns
     ``scenario`` itself if it can't have such traffic."""
-    rate = HOUR_US * 3 // (2 * timeout_us)  # per hour
+    return with_load(scenario, HOUR_US * 3 // (2 * timeout_us), start_us, stop_us, senders)
+
+
+def with_load(
+    scenario: Scenario, rate: int, start_us: int, stop_us: int, senders: tuple[str, ...] = ()
+) -> Scenario:
+    """Like ``with_traffic``, with ``rate`` requests per hour."""
     steady = (
         Transfers(rate=rate, start=start_us, stop=stop_us, arrivals="even", between=senders)
         if has_assets(scenario)

@@ -117,6 +117,7 @@ _STOPS = _one_cycle("shortfalls", rules_version=12)
 _UNJUSTIFIED = {"category": "unjustified-proposal", "settings": (QBFT,)}
 _LOCKED_OUT = {"check": "no-needless-view-change", "strategy": "random"}
 _ATTACKS = (_only(*ATTACKS), "explore.slow_network=0")
+_SUCCESSIONS = (_only("add-validator", "remove-validator", "crash"),)
 _SLOW_NETWORK = ("explore.slow_network=1.0", "explore.byzantine=0")
 
 COUNTEREXAMPLES = (
@@ -158,6 +159,9 @@ COUNTEREXAMPLES = (
     _mutant(".conformance", 702, check="liveness", settings=(QBFT,)),
     _mutant(".conformance", 703, check=BROKEN, settings=(QBFT,)),
     _mutant(".conformance", 704, check="one-signed-digest", settings=(QBFT,)),
+    _mutant(".membership", 902, check="liveness", settings=_SUCCESSIONS),
+    _mutant(".membership", 903, check="liveness", settings=_SUCCESSIONS),
+    _mutant(".membership", 907, check="liveness", settings=("explore.configure=1.0",)),
     _raft("ForgetsTerm", "one-leader-per-term"),
     _raft("ForgetsVote", "one-leader-per-term"),
     _raft("CommitsWithoutMajority", "agreement"),

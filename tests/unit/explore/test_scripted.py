@@ -7,11 +7,13 @@ from chainsim.explore.generate.faults.rotation import turn_of
 from chainsim.explore.generate.model import behaviours_of, model_of
 from chainsim.explore.generate.strategies.scripted import PERIOD, scripted_runs
 from chainsim.explore.mutants import Planted, planted
+from chainsim.explore.sweep.changes import LEADERS_REMOVED, READMISSION
+from chainsim.explore.sweep.coverage import CHANGE
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import DEFAULT, STRATEGIES, drawn
 from nodes.byzantine import behaviour_traits
-from scenarios.loader import load, load_text
+from scenarios.loader import load, load_text, resolved_toml
 
 pytestmark = pytest.mark.slow
 
@@ -54,6 +56,26 @@ def test_an_attack_that_needs_the_lead_acts_in_the_run_that_its_turn_adds(protoc
             assert f"attack:{attack}" in outcome.coverage
             acted.add(attack)
     assert acted >= {"equivocate", "censor", "bad-block-time", "reorder-transactions"}
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.parametrize(
+    ("seed", "change"), [(PERIOD // 3, READMISSION), (2 * PERIOD // 3, LEADERS_REMOVED)]
+)
+def test_each_period_has_a_run_in_which_a_rare_change_comes_into_force(seed, change, protocol):
+    base = load("explore-base", [f"consensus.protocol={protocol}"])
+    [scenario] = scripted_runs(base, MODEL, seed, ALL_ACTED)
+    assert load_text(resolved_toml(scenario)) == scenario
+    outcome = run_scenario(scenario)
+    assert outcome.found == ()
+    assert CHANGE + change in outcome.coverage
+
+
+@pytest.mark.parametrize(("mutant", "seed"), [(902, PERIOD // 3), (903, 2 * PERIOD // 3)])
+def test_the_scripted_run_of_a_rare_change_exposes_its_mutant(mutant, seed):
+    [scenario] = scripted_runs(BASE, MODEL, seed, ALL_ACTED)
+    with planted(Planted("tests.mutants.membership", mutant)):
+        assert run_scenario(scenario, until_failed="liveness").found
 
 
 def test_a_model_without_lost_messages_or_attackers_gets_no_scripted_run():

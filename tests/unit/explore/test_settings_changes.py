@@ -8,6 +8,8 @@ from chainsim.explore.generate.budget import Usage
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.shrink.passes import fewer_changed_settings
+from chainsim.explore.sweep.changes import LIMIT_REACHED
+from chainsim.explore.sweep.coverage import CHANGE
 from chainsim.explore.sweep.outcome import judges, run_scenario
 from chainsim.explore.sweep.strategies import DEFAULT, drawn
 from consensus.settings import Settings
@@ -18,6 +20,8 @@ from scenarios.schema import Scenario
 pytestmark = pytest.mark.slow
 
 ALWAYS = "explore.configure=1.0"
+LARGE_BLOCKS = "consensus.block_max_txs=200"
+SPARSE = ('explore.kinds=["crash"]', "explore.sizes=[4]")
 PLANNED = """
 schema = 6
 duration = "20s"
@@ -54,6 +58,18 @@ def test_changes_add_to_the_other_draws_of_a_seed_and_bring_faults_that_meet_the
         assert set(plain.faults) <= set(changed.faults)
         added.update(fault.kind for fault in set(changed.faults) - set(plain.faults))
     assert added == {"change-view", "isolate", "restart", "crash", "add-validator"}
+
+
+@pytest.mark.parametrize("settings", [(), ("consensus.protocol=qbft",), (LARGE_BLOCKS,)])
+def test_the_traffic_after_a_raised_limit_fills_a_block_that_the_old_limit_forbids(settings):
+    def raises_limit(scenario: Scenario) -> bool:
+        limits = [change.block_max_txs or 0 for change in changes(scenario)]
+        return len(limits) == 1 and limits[0] > scenario.consensus.block_max_txs
+
+    drawn_scenarios = scenarios(ALWAYS, *settings, *SPARSE, seeds=6)
+    outcome = run_scenario(next(filter(raises_limit, drawn_scenarios)))
+    assert outcome.found == ()
+    assert {CHANGE + "block_max_txs", CHANGE + LIMIT_REACHED} <= set(outcome.coverage)
 
 
 @pytest.mark.parametrize("setting", ["consensus.protocol=raft", "genesis.rules_version=11"])

@@ -12,19 +12,21 @@ parts per million (ppm).
 
 from typing import Any, Final
 
-from chainsim.explore.generate.environment import with_traffic
+from chainsim.explore.generate.environment import with_faults, with_traffic
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.reconfiguration import JOINERS, LEAVING
+from chainsim.explore.generate.faults.reconfiguration import JOINERS, LEAVING, with_joiner
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.leaders import why_no_list, with_usable_leaders
+from chainsim.explore.generate.limits import with_short_window
 from chainsim.explore.generate.model import is_slow
 from consensus.types import quorum_size
 from nodes.ledger.governance.validators import FEWEST
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.membership import LASTING
-from scenarios.faults.process import Crash
+from scenarios.faults.process import Crash, Restart
 from scenarios.market.committee import listed_leaders
 from scenarios.schema import Scenario
+from scenarios.support.rng import PPM
 
 ADD: Final = "add-validator"
 REMOVE: Final = "remove-validator"
@@ -32,7 +34,8 @@ CHANCE: Final = 800_000
 """Probability (ppm) that a succession replaces the admissions and removals drawn for a run. A run
 without such a fault gets no succession, because each change makes it a dozen blocks longer."""
 MAX_VALIDATORS: Final = 7
-"""Larger validator sets get no succession: they cost many more messages, and add no new cases."""
+"""Larger validator sets get no succession, and by default no change of settings: they cost many
+more messages, and add no new cases."""
 LEADERS_CHANCE: Final = 400_000
 """Probability (ppm) that the validators that leave are the listed leaders, if that is possible."""
 RETURN_CHANCE: Final = 300_000
@@ -43,6 +46,8 @@ scenario lists its own leaders. A bug that ignores a newcomer's votes could stay
 newcomer led."""
 GAP: Final = (5, 8)
 """Range of the time between two changes, in time-outs. A change needs up to five to take effect."""
+CALM_GAP: Final = (2, 3)
+"""Replaces ``GAP`` in a scripted run, whose window is short and whose changes no fault delays."""
 LAST_TIMEOUTS: Final = 3
 """The number of time-outs for which clients send requests to the last validator set."""
 
@@ -57,7 +62,7 @@ def with_succession(
 
     Returns the scenario, which may get more traffic and a list of leaders, and all drawn faults.
     """
-    stream, kinds = draw.stream, drawn_kinds(draw.model)
+    stream = draw.stream
     if not any(fault.kind in (ADD, *LEAVING) for fault in faults) or not stream.chance(CHANCE):
         return scenario, faults
     if draw.hostile or draw.budget < 1:  # the last crashes need the fault budget
@@ -68,17 +73,37 @@ def with_succession(
     # removal of the listed leaders.
     for pattern in (stream.pick((_admissions, _departures, _departures)), _departures, _admissions):
         changed, changes = pattern(draw, scenario)
-        if all(kind in kinds for kind, _ in changes):
-            crashing, veterans = _crashing_and_veterans(draw, changes)
-            if veterans and stream.chance(VETERANS_CHANCE) and not why_no_list(changed):
-                changed = with_usable_leaders(changed, tuple(veterans))
-            extended, succession = _schedule(draw, changed, changes, crashing)
-            if extended is not changed:  # the scenario is long enough to test the last set
-                draw.changes[:] = changes
-                draw.budget = 0
-                others = [fault for fault in faults if fault.kind not in LASTING]
-                return extended, [*others, *succession]
+        extended, succession = _schedule(draw, changed, changes)
+        if succession:
+            draw.changes[:] = changes
+            draw.budget = 0
+            others = [fault for fault in faults if fault.kind not in LASTING]
+            return extended, [*others, *succession]
     return scenario, faults
+
+
+def scripted_departures(draw: Draw, cluster: Scenario, *, of_leaders: bool) -> Scenario:
+    """Add a readmission, or the removal of all listed leaders, to a ``cluster`` without faults.
+    The result has no faults if the search may not draw these changes."""
+    if is_slow(cluster):
+        return cluster
+    stream, cast = draw.stream, draw.cast
+    # A change needs a window of blocks to take effect, so a short window makes the run cheap.
+    cluster = with_short_window(cluster, draw.model, stream.pick((1, 1, 2)))
+    changed, changes = _departures(draw, cluster, PPM if of_leaders else 0)
+    extended, succession = _schedule(draw, changed, changes, CALM_GAP)
+    if not succession:
+        return cluster
+    # Some validators must also recover the last set from their disks, or find its next leader.
+    last_change = succession[len(changes) - 1]
+    at_us = (last_change.at or 0) + stream.between(1, CALM_GAP[1] * cast.timeout_us)
+    further: list[Fault] = [
+        Restart(nodes=draw.some(len(cast.ids)), at=at_us, downtime=cast.timeout_us // 2),
+        Crash(node="primary", at=at_us + cast.timeout_us, for_=4 * cast.timeout_us),
+    ]
+    kinds = drawn_kinds(draw.model)
+    further = [fault for fault in further if stream.chance(PPM // 2) and fault.kind in kinds]
+    return with_faults(extended, [*succession, *further], with_joiner)
 
 
 def _admissions(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Change]]:
@@ -87,12 +112,14 @@ def _admissions(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Change]]
     return scenario, [(ADD, joiner) for joiner in JOINERS[:count]]
 
 
-def _departures(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Change]]:
+def _departures(
+    draw: Draw, scenario: Scenario, leaders_chance: int = LEADERS_CHANCE
+) -> tuple[Scenario, list[Change]]:
     """Remove a validator and admit it again, or remove all listed leaders, after which every member
     may lead. Admissions come first if the set would otherwise become too small."""
     stream, ids = draw.stream, draw.cast.ids
     leaving, returns = [stream.pick(ids)], True
-    if stream.chance(LEADERS_CHANCE):
+    if stream.chance(leaders_chance):
         if not why_no_list(scenario):
             scenario = with_usable_leaders(scenario, tuple(leaving))
         leaders = [id_ for id_ in listed_leaders(scenario) if id_ in ids]
@@ -107,24 +134,31 @@ def _departures(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Change]]
 
 
 def _schedule(
-    draw: Draw, scenario: Scenario, changes: list[Change], crashing: list[str]
+    draw: Draw, scenario: Scenario, changes: list[Change], gap: tuple[int, int] = GAP
 ) -> tuple[Scenario, list[Fault]]:
     """Turn ``changes`` into timed faults, and add crashes and requests for the last validator set.
-    The scenario is returned unchanged if it has no room for these requests."""
-    stream, timeout_us = draw.stream, draw.cast.timeout_us
+    Returns no faults if the search may not draw the changes, or the scenario has no room for these
+    requests."""
+    stream, timeout_us, kinds = draw.stream, draw.cast.timeout_us, drawn_kinds(draw.model)
+    if any(kind not in kinds for kind, _ in changes):
+        return scenario, []
+    crashing, veterans = _crashing_and_veterans(draw, changes)
+    if veterans and stream.chance(VETERANS_CHANCE) and not why_no_list(scenario):
+        scenario = with_usable_leaders(scenario, tuple(veterans))
     faults: list[Fault] = []
     at_us = 1 + stream.below(draw.begin_us)
     for kind, validator in changes:
         fields: dict[str, Any] = {"node": validator, "at": at_us}
         faults.append(FAULTS[kind](**fields))
         # The first change meets the run's other faults, which may delay it.
-        at_us = max(at_us, draw.begin_us) + timeout_us * stream.between(*GAP)
-    if "crash" in drawn_kinds(draw.model):
+        at_us = max(at_us, draw.begin_us) + timeout_us * stream.between(*gap)
+    if "crash" in kinds:
         faults += [Crash(node=id_, at=at_us) for id_ in crashing]
     stop_us = at_us + LAST_TIMEOUTS * timeout_us
     if stop_us > scenario.duration:
-        return scenario, faults
-    return with_traffic(scenario, timeout_us, at_us, stop_us), faults
+        return scenario, []
+    busier = with_traffic(scenario, timeout_us, at_us, stop_us)
+    return busier, [] if busier is scenario else faults
 
 
 def _crashing_and_veterans(draw: Draw, changes: list[Change]) -> tuple[list[str], list[str]]:

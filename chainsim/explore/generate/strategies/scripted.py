@@ -6,9 +6,10 @@ Each script sets up a situation that is too unlikely to arise from faults at ran
 
 - a view change in which a certificate for a null batch competes with an older one;
 - a leader that leaves out a client's oldest request, and serves its later ones;
-- an attack that only a leader can make, if the seed's random run chose it but it never took place.
+- an attack that only a leader can make, if the seed's random run chose it but it never took place;
+- a removed validator that is admitted again, or the removal of all validators that may lead.
 
-The first two need PBFT's messages, and the third those of PBFT or QBFT. All use the smallest
+The first two need PBFT's messages, and the others those of PBFT or QBFT. All use the smallest
 validator set and only a few requests without assets, so that they add little to a search's cost.
 
 A ``Draw`` holds the random stream and the ``cast``: the validators, their order as leaders, and the
@@ -28,6 +29,7 @@ from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.patterns import draw_rival_blocks
 from chainsim.explore.generate.faults.rotation import turn_of
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
+from chainsim.explore.generate.faults.succession import scripted_departures
 from chainsim.explore.generate.market.ledger import has_market
 from chainsim.explore.generate.model import FaultModel, cast_of
 from chainsim.explore.generate.plain import RECOVERY_TIMEOUTS, plain_cluster
@@ -44,7 +46,7 @@ from scenarios.values.units import HOUR_US
 from scenarios.workload.requests import Requests
 
 PERIOD: Final = 24
-"""Each of the first two scripts runs for one seed in this many."""
+"""Each script but the leader's attack runs for one seed in this many."""
 BURST: Final = 3
 """The number of requests that are sent almost at once."""
 LATER_REQUESTS: Final = 13
@@ -91,6 +93,10 @@ def _scripts(
             yield _competing_null_batch
         if seed % PERIOD == PERIOD // 2:
             yield _overtaken_request
+    if seed % PERIOD == PERIOD // 3:
+        yield partial(scripted_departures, of_leaders=False)
+    if seed % PERIOD == 2 * PERIOD // 3:
+        yield partial(scripted_departures, of_leaders=True)
     # The search assigns the Byzantine behaviours to seeds in rotation. ``turn`` is this seed's.
     turn = turn_of(base, model, seed)
     if (
