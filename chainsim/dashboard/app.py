@@ -27,6 +27,9 @@ from scenarios.syntax.typed_line import split_line, unquoted
 
 IMMEDIATE_KEYS: Final = ("q", "space", "escape")
 """Keys that are handled during a seek instead of being queued."""
+PROMPT_KEYS_WITH_ALT: Final = ("alt-:", "alt-/", "alt-g", "alt-k")
+"""A terminal sends these for a quick Escape and a key that opens a prompt. If they were ignored,
+the text that follows would act as hot keys."""
 PAGE_STEPS: Final = {"up": -1, "page-up": -1, "down": 1, "page-down": 1}
 """Key -> the number of pages to turn, in an overlay that has several pages."""
 WORDS_FOR_KEYS: Final = {"help": "?", "undo": "u", "save": "w", "w": "w", "quit": "q", "q": "q"}
@@ -70,6 +73,9 @@ class App(Controls):
         """Handles one key. While the run jumps to another time, most keys are queued."""
         if key == "ctrl-c":
             self.leaving = True
+        elif key in PROMPT_KEYS_WITH_ALT:
+            self.press("escape")
+            self.press(key.removeprefix("alt-"))
         elif self.run.goal is not None and (self._typed_ahead or key not in IMMEDIATE_KEYS):
             self._typed_ahead.append(key)
             if key == "escape":

@@ -22,6 +22,7 @@ from chainsim.results.figures.highlights.fault_lines import revived_crashes
 from chainsim.runs.live_business.live_verbs import SentVerb
 from chainsim.runs.live_business.recording import ended
 from chainsim.support.exit_codes import Refused
+from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.transactions import refusal_line
 from chainsim.support.text.verbs import remark, shortfall, stop_reason, unfinished_change, with_unit
 from nodes.byzantine import BEHAVIOURS
@@ -123,9 +124,16 @@ def _inject_fault(run: LiveRun, line: str, leader: str | None) -> str:
         fault = replace(fault, node=leader)
     _validate(replace(scenario, faults=(*scenario.faults, fault)))
     run.inject(fault)
-    targets = run.model.info.faults[-1].what
-    name = f"{fault.kind} of {targets}" if targets else fault.kind
-    return f"{name} from {when} on{FaultSwitch(run).warning(fault)}"
+    planned, end = run.model.info.faults[-1], "on"
+    if planned.until_us is not None:
+        end = f"until {clock.at(planned.until_us, exact=True)}"
+    if planned.until_us is None or fault.every is not None:
+        if length_us := fault.length_us():
+            end = f"{end}, for {long_duration(length_us)}"
+        if fault.every is not None:
+            end = f"{end} every {long_duration(fault.every)}"
+    name = f"{fault.kind} of {planned.what}" if planned.what else fault.kind
+    return f"{name} from {when} {end}{FaultSwitch(run).warning(fault)}"
 
 
 def _validate(scenario: Scenario) -> None:

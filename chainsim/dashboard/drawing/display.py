@@ -22,6 +22,7 @@ from chainsim.dashboard.actions.live_faults import LiveFault
 from chainsim.dashboard.drawing import layout
 from chainsim.dashboard.drawing.grid import grid_of, opening_view
 from chainsim.dashboard.drawing.screen import Cell, FrameHistory
+from chainsim.dashboard.model.censorship import censorships
 from chainsim.dashboard.model.collector import Collector
 from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.live_run import LiveRun
@@ -307,6 +308,7 @@ class Display:
         verdict += [self._replay(run)] if self._replay else []
         message = self._message if wall_clock.now_ns() < self._message_until_ns else ""
         fork = self._collector.fork(run, is_idle=is_idle)
+        kept_out = tuple(run.simulation.measurement.service.censors.kept_out())
         return Scene(
             info=run.model.info,
             scenario=run.scenario,
@@ -336,7 +338,8 @@ class Display:
             zoom_us=self._zoom_us,
             shows_votes=self._shows_votes,
             fork=fork,
-            kept_out=tuple(run.simulation.measurement.service.censors.kept_out()),
+            kept_out=kept_out,
+            censorships=censorships(run, kept_out),
             filter=self._filter,
             log_back=self._log_back,
             history_page=self._history_page,

@@ -88,6 +88,8 @@ class Mark(NamedTuple):
     """The index of the validator's side of a partition, or of its branch of a fork."""
     size: int = 0
     """The number of validators on its side."""
+    has_lost_lead: bool = False
+    """Whether this is the time in which a censor led, and that time is over."""
 
     @property
     def is_trouble(self) -> bool:
@@ -235,6 +237,10 @@ class LaneLog:
     @property
     def last_final_us(self) -> int:
         return self._final_us[-1] if self._final_us else 0
+
+    def height_of(self, node: NodeId) -> int:
+        """The highest block that a node has executed or installed."""
+        return len(self._reached_us[node])
 
     def reached_us(self, node: NodeId, height: int) -> int:
         """When a node first had a block of this height; ``NEVER_US`` if it has had none."""

@@ -21,8 +21,9 @@ import msgspec
 
 from chainsim.checks.base import NotApplicable
 from chainsim.dashboard.model.ballots import Ballot, Bar
+from chainsim.dashboard.model.censorship import Censorship
 from chainsim.dashboard.model.facts import RunInfo, Tab, column_time
-from chainsim.dashboard.model.lanes import LaneLog, Stretch
+from chainsim.dashboard.model.lanes import LaneLog, LaneState, Mark, Stretch
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.margin import Margin
 from chainsim.dashboard.model.market.reader import Market
@@ -144,6 +145,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     fork: Fork | None = None
     kept_out: tuple[KeptOut, ...] = ()
     """The requests that a censoring validator has kept out of the blocks."""
+    censorships: dict[int, Censorship] = {}
+    """The censoring faults that have begun, by their index."""
     filter: str = ""
     log_back: int = 0
     """Number of lines by which the event log is scrolled back."""
@@ -206,7 +209,14 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @cached_property
     def stretches(self) -> dict[NodeId, list[Stretch]]:
-        return state_periods(self.lanes, self.voters, self.probe, self.scenario.faults, self.fork)
+        faults = self.scenario.faults
+        stretches = state_periods(self.lanes, self.voters, self.probe, faults, self.fork)
+        for index, (nodes, _, _, from_us, until_us) in self.censorships.items():
+            if until_us is not None:
+                mark = Mark(LaneState.CHEATS, fault=index, has_lost_lead=True)
+                for node in nodes:
+                    stretches[node].append(Stretch(from_us, until_us, mark))
+        return stretches
 
     def present(self, node: NodeId) -> list[Stretch]:
         """Return the node's stretches that include the present moment, the worst state first."""

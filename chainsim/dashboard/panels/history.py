@@ -155,6 +155,8 @@ def _fault_entries(scene: Scene) -> Iterator[Entry]:
         # that state stays wrong.
         is_diverged = fault.kind == "diverge" and not diverged.isdisjoint(fault_periods[-1].nodes)
         rank, length = _rank_and_length(scene, fault.kind, fault_periods, is_diverged=is_diverged)
+        if (censorship := scene.censorships.get(index)) and censorship.until_us is not None:
+            rank, length = Rank.FAULT, long_duration(censorship.until_us - censorship.from_us)
         text = fault_phrase(scene, index, fault_periods, brief=False)
         brief = fault_phrase(scene, index, fault_periods, brief=True)
         yield Entry(fault_periods[0].from_us, rank, mark, text, length, brief)

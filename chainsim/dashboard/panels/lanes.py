@@ -112,13 +112,14 @@ def validators(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> l
     for node in (node for node in nodes if node.id in shown):
         name, status = scene.info.name(node.id), statuses.pop(node.id)
         leads = node.id == scene.leader and node.id not in scene.absent
+        block = node.executed if node.up else scene.lanes.height_of(node.id)
         rows.append(
             row(
                 span("▸" if node.id == selected else " ", "strong"),
                 span("★ " if leads else "  ", "lead"),
                 span(f"{cells(name, columns.name - 4)} ", "strong" if node.id == selected else ""),
                 span(cells(status.words, columns.state), status.style),
-                span(f"{node.executed}  ".rjust(columns.height) if columns.height else "", "dim"),
+                span(f"{block}  ".rjust(columns.height) if columns.height else "", "dim"),
                 " " * (columns.lane - axis.columns),
                 *_lane_spans(scene, node.id, axis),
             )

@@ -13,7 +13,7 @@ from typing import Final
 from chainsim.dashboard.model.lanes import LaneState, Mark
 from chainsim.dashboard.model.scene import Scene
 from chainsim.report.wording.network.effects import labels
-from chainsim.support.text.prose import join_with_and
+from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.trace.inability import Inability
 from consensus.types import NodeId
 from nodes.byzantine import behaviour_traits
@@ -75,6 +75,9 @@ def names_of_mark(scene: Scene, node: NodeId, mark: Mark) -> Names:
     if mark.fault is None:
         return STATES.get(mark.state, ())
     if mark.state is LaneState.CHEATS:
+        censorship = scene.censorships.get(mark.fault)
+        if censorship and censorship.until_us is not None and not mark.has_lost_lead:
+            return ("Byzantine",)
         return deed_of(scene, node, mark.fault) or "Byzantine, no attack yet", "Byzantine"
     return impairment(scene.scenario.faults[mark.fault])
 
@@ -89,12 +92,23 @@ def deed_of(scene: Scene, id_: NodeId, index: int) -> str:
         # Each Byzantine behaviour has a fixed phrase, ``DEED``. For one that alters or drops
         # messages, list what it really did instead, unless it attacks as the leader.
         if deeds.attacked and (traits.TAKES_LEAD or not traits.ALTERS_OR_DROPS) and traits.DEED:
-            return traits.DEED
+            return censored(scene, index) or traits.DEED
         if deeds.attacked:
             return join_with_and([words for act, words in ACTS.items() if act in deeds.counts])
         if traits.TAKES_LEAD and "ignored" in deeds.counts:
             return ACTS["ignored"]
     return ""
+
+
+def censored(scene: Scene, index: int) -> str:
+    """Names the victims of the fault with this ``index``, as in ``censored Bank A``; empty if it is
+    no censorship."""
+    censorship = scene.censorships.get(index)
+    if censorship is None or not (censorship.parties or censorship.types):
+        return ""
+    victims = [scene.info.party_names.get(party, party) for party in censorship.parties]
+    victims += (f"every {type_}" for type_ in censorship.types)
+    return f"censored {join_with_and(first_few(victims))}"
 
 
 def impairment(fault: Fault) -> Names:

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from msgspec.structs import replace
 
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.sentences.conditions import impairment
+from chainsim.dashboard.sentences.conditions import censored, impairment
 from chainsim.report.wording.names import FaultNames
 from chainsim.report.wording.network.faults import actual_fault_lines, deed_of
 from chainsim.results.figures.highlights.fault_lines import partition_sides
@@ -80,6 +80,8 @@ def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine], *, brie
         if not any(deed.counts for deed in deeds):
             suffix = ", no attack" if periods else ""
             return names.fault(line, "{who} Byzantine") + suffix
+        if any(deed.attacked for deed in deeds) and (victims := censored(scene, index)):
+            return f"{names.fault(line, '{who}')} {victims}"
         line = replace(line, behaviour=behaviour, deeds=tuple(deeds))
     phrase = "; ".join(deed_of(done, names, scene.scenario) for done in actual_fault_lines(line))
     # If the phrase names no nodes, as in "some connections kept failing", put them in front. The

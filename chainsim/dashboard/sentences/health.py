@@ -155,6 +155,10 @@ def _while_healthy(scene: Scene, absent: list[str], stall: str) -> Iterator[str]
     """
     margin = scene.margin
     who = f"all {margin.n} validators take" if margin.n > 1 else "the only validator takes"
+    if setting := _setting_clause(scene):
+        yield sentences([f"{stall or 'requests wait'}, because {setting}"])
+        yield f"{setting}."
+        return
     if stall:
         yield sentences([f"{stall}, although {who} part"])
         return
@@ -167,6 +171,29 @@ def _while_healthy(scene: Scene, absent: list[str], stall: str) -> Iterator[str]
         yield from (f"{clause}." for clause in absent)
         yield sentences([f"{who} part{_leader_clause(scene)}"])
         yield sentences([f"{who} part"])
+
+
+def _setting_clause(scene: Scene) -> str:
+    """Names the setting whose change makes requests wait now; empty if there is none."""
+    settings = scene.model.history.settings
+    if not settings.accepted:
+        return ""
+    first, now, speed = settings.first, settings.now, speed_health(scene)
+    if scene.margin.halted or speed.wait_us < vitals.RECENT_US or speed.flow is Flow.ENDED:
+        return ""
+    is_open = scene.lanes.oldest_open_us <= scene.now_us
+    if scene.view_change:
+        if now.view_change_timeout_us > first.view_change_timeout_us:
+            return f"view_change_timeout is now {long_duration(now.view_change_timeout_us)}"
+    elif scene.leader in scene.absent:
+        if is_open and now.request_timeout_us > first.request_timeout_us:
+            return f"request_timeout is now {long_duration(now.request_timeout_us)}"
+    elif first.block_max_txs > now.block_max_txs <= scene.model.blocks[-1].transactions:
+        return f"block_max_txs is now {now.block_max_txs:,}"
+    # A raised interval explains a wait of its own length, but no longer one.
+    elif max(first.block_interval_us, speed.wait_us - vitals.RECENT_US) < now.block_interval_us:
+        return f"block_interval is now {long_duration(now.block_interval_us)}"
+    return ""
 
 
 def _fork_wordings(scene: Scene, fork: Fork) -> Iterator[str]:
@@ -268,6 +295,9 @@ def _clause_ending(scene: Scene, ids: list[NodeId], *, has_other_times: bool) ->
             oldest = min(kept_out, key=lambda request: request.sent_us)
             return f": it keeps out the {request_name(scene, oldest)}"
         deed = deed_of(scene, ids[0], mark.fault)
+        censorship = scene.censorships.get(mark.fault)
+        if deed and censorship and censorship.until_us is not None:
+            return f": it {deed} while it led"
         return f": it {deed}" if deed else ", but has made no attack yet"
     starts_us = {trouble.from_us for trouble in troubles}
     if has_other_times and len(starts_us) == 1 and troubles[0].from_us:
@@ -308,5 +338,7 @@ def _service_clauses(scene: Scene, level: Detail) -> Iterator[str]:
         )
     elif not scene.troubles and has_cut_links(scene):
         yield "some links between validators are cut"
+    if setting := _setting_clause(scene):
+        yield setting
     if any(check.is_unsafe for check in scene.properties):
         yield "a rule of the ledger has been violated"

@@ -48,7 +48,7 @@ class Censors:
         self._availability: Final = availability
         self._voting: Final = availability.voting
         self._fault: Final = fault
-        self._victims: Final[dict[int, NodeId]] = {}
+        self.victims: Final[dict[int, NodeId]] = {}
         """For a fault that names no victim: its victim, the first client that sent a request."""
         self._spent: Final[set[int]] = set()
         """The faults that have stopped censoring. A double-spending attack holds back its victim's
@@ -62,7 +62,7 @@ class Censors:
     def on_request(self, client: NodeId) -> None:
         for index, fault in self._active_censor_faults():
             if picks_own_victim(fault):
-                self._victims.setdefault(index, client)
+                self.victims.setdefault(index, client)
 
     def on_block(self, block: Block) -> None:
         for index, fault in self._active_censor_faults():
@@ -86,7 +86,7 @@ class Censors:
             return {}
         step, censors = self._context.plan[row.step], dict[NodeId, int]()
         for index, fault in self._active_censor_faults():
-            if picks_own_victim(fault) and self._victims.get(index) != client:
+            if picks_own_victim(fault) and self.victims.get(index) != client:
                 continue
             members = voting.hit[index]
             if censors_step(fault, members, step, voting.committee.quorum):
