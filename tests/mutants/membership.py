@@ -12,15 +12,15 @@ from msgspec.structs import replace
 
 from chainsim.simulation.patching import swapped
 from consensus.common.ballot import MORE, Ballot
+from consensus.common.core import Core
 from consensus.common.membership import Membership
 from consensus.common.recovery import Recovery
 from consensus.common.replica import Replica
 from consensus.messages import Message, PrePrepare
 from consensus.pbft.normal_case import NormalCase
 from consensus.pbft.replica import Replica as PbftReplica
-from consensus.qbft.agreement import Agreement
 from consensus.types import Committee
-from tests.mutants.edits import Edit, Row, table
+from tests.mutants.edits import Row, table
 
 _NO_FAST_PATH = (Ballot, "take_quietly", lambda *_: MORE)
 """Sends every vote through ``counts_vote``, as happens if a variant overrides that hook."""
@@ -99,11 +99,6 @@ def drops_changes(owner: type, name: str) -> AbstractContextManager[None]:
     return swapped((owner, name, method))
 
 
-def _keeps_first_limit(owner: type, name: str) -> Edit:
-    """This method compares a proposal's size with the ``block_max_txs`` of the genesis."""
-    return owner, name, "core.parameters.block_max_txs", "core._first_parameters.block_max_txs"
-
-
 _ROWS: tuple[Row, ...] = (
     ("the votes of a second newcomer don't count", "liveness", one_spare_place),
     ("the votes of a validator that has returned don't count", "liveness", tombstones),
@@ -122,10 +117,7 @@ _ROWS: tuple[Row, ...] = (
     (
         "a backup keeps the old block_max_txs",
         "liveness",
-        (
-            _keeps_first_limit(NormalCase, "on_pre_prepare"),
-            _keeps_first_limit(Agreement, "on_proposal"),
-        ),
+        ((Core, "accepts_batch", "self.parameters", "self._first_parameters"),),
     ),
 )
 
