@@ -119,7 +119,12 @@ class Gaps:
             self._end(at_us)
         self._begin_gap(since_us)
 
-    def on_result(self, at_us: int) -> None:
+    def on_result(self, at_us: int, executed_us: int | None) -> None:
+        """End the gap with a result, whose block was first executed at ``executed_us``."""
+        # The results of one block arrive one by one. If the block is older than the gap, only its
+        # replies were awaited, and they need no leader, even if validators give up on it meanwhile.
+        if executed_us is not None and executed_us <= self._since_us <= at_us:
+            self._blocked_us = min(self._blocked_us, self._since_us)
         self._end(at_us)
         self._after_result_us = at_us + 1
         self._served_us = at_us

@@ -283,8 +283,8 @@ class ServiceTracker:
         if record.node not in self._context.clients:
             return
         self.absences.answered(record.node, record.at_us - record.latency_us, record.at_us)
-        self._gaps.on_result(record.at_us)
         row = self._log.sent(record.node, record.number)
+        self._gaps.on_result(record.at_us, row.executed_us if row else None)
         if row is not None and self.normal_wait.is_exceeded(row.due_us, record.at_us):
             waited_us = self._waited_us(row, record.at_us)
             if self.normal_wait.is_exceeded(record.at_us - waited_us, record.at_us):
