@@ -59,13 +59,17 @@ def test_shortfall_does_not_push_a_stop_out_of_the_opening(summary):
         ({"v1": (12, 20)}, [], "then v1 waited alone"),
         ({"v0": (12, 14), "v1": (15, 20)}, [], "then waited alone"),
         ({"v0": (12, 16), "v1": (14, 20)}, [14, 15], "then waited alone"),
+        ({"v0": (12, 14), "v1": (15, None)}, [], "then v1 stopped voting for the rest of the run"),
     ],
 )
 def test_shared_lane_is_down_only_while_all_its_validators_are(
     summary, monkeypatch, hours, down, words
 ):
     voters = lanes.voters_of(summary)
-    waits = [Exclusion(node, Inability.ALONE, a * HOUR, b * HOUR) for node, (a, b) in hours.items()]
+    waits = [
+        Exclusion(node, Inability.ALONE, start * HOUR, end and end * HOUR)
+        for node, (start, end) in hours.items()
+    ]
     monkeypatch.setattr(lanes, "voters_of", lambda _: replace(voters, lone_waits=tuple(waits)))
     timeline = overview_of(summary).timeline
     [lane] = (lane for lane in timeline.faults if lane.name == "v0, v1")

@@ -125,12 +125,7 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
         if any(_has_site_switch(summary, period) for period in periods):
             when += " or until a site switch"
         if effects := _non_voting_periods(summary, periods):
-            is_alone = all(effect.why is Inability.ALONE for effect in effects)
-            state = "waited alone for a new leader" if is_alone else "stopped voting"
-            affected = list(dict.fromkeys(effect.node for effect in effects))
-            if _nodes_of(periods).difference(affected):
-                state = f"{fit_names(affected, NAME_CELLS)} {state}"
-            when += f"; then {state}"
+            when += f"; then {_non_voting_text(effects, _nodes_of(periods))}"
         lanes.append(Lane(fit_names(nodes, NAME_CELLS), what, when, periods))
 
     def severity(lane: Lane) -> tuple[bool, bool, int, bool, int]:
@@ -174,6 +169,19 @@ def _non_voting_periods(summary: RunSummary, periods: Sequence[FaultLine]) -> li
             if (effect.until_us or _end_us(summary)) - since_us >= BRIEF_US:
                 effects.append(effect)
     return effects
+
+
+def _non_voting_text(effects: Sequence[Exclusion], nodes: set[str]) -> str:
+    """Says which of a lane's ``nodes`` did not vote after their fault. If some never voted again,
+    it speaks only of those."""
+    if lasting := [effect for effect in effects if effect.until_us is None]:
+        effects, state = lasting, "stopped voting for the rest of the run"
+    elif all(effect.why is Inability.ALONE for effect in effects):
+        state = "waited alone for a new leader"
+    else:
+        state = "stopped voting"
+    affected = list(dict.fromkeys(effect.node for effect in effects))
+    return f"{fit_names(affected, NAME_CELLS)} {state}" if nodes.difference(affected) else state
 
 
 def _nodes_of(periods: Sequence[FaultLine]) -> set[str]:
