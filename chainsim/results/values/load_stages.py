@@ -50,6 +50,11 @@ class BacklogSpell(msgspec.Struct, frozen=True, kw_only=True):
     """When its last arrival got a result; None if some never did."""
     in_fault: bool
     """Whether a fault was active while it began to grow."""
+    is_due_to_faults: bool
+    """Whether faults stopped the service, or kept clients from it, for at least half of the time by
+    which latency rose. Otherwise the spell is an overload."""
+    peak: int
+    """The largest number of its arrivals that waited at once."""
 
 
 class LoadPoint(NamedTuple):

@@ -7,6 +7,7 @@ generated from their docstrings. Names ending in ``_ppm`` are in parts per milli
 """
 
 from fractions import Fraction
+from operator import attrgetter
 from typing import Final, Literal
 
 import msgspec
@@ -40,7 +41,9 @@ class Use(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Relief(msgspec.Struct, frozen=True, kw_only=True):
-    """The rates at which one overload's arrivals were served before and after a setting changed."""
+    """The rates at which one overload's arrivals were served before and after a setting changed.
+    They show the gain, but not the capacity: in so short a time, one leader change or large block
+    lowers them by much."""
 
     setting: str
     """The setting that was relieved."""
@@ -180,10 +183,20 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
         return self.keeps_up is None and 0 < (self.served_per_hour or 0) < self.counted_per_hour
 
     @property
+    def largest_spell(self) -> BacklogSpell | None:
+        return max(self.spells, key=attrgetter("peak"), default=None)
+
+    @property
+    def overload_spell(self) -> BacklogSpell | None:
+        """The largest spell of a backlog that faults don't explain."""
+        overloads = (spell for spell in self.spells if not spell.is_due_to_faults)
+        return max(overloads, key=attrgetter("peak"), default=None)
+
+    @property
     def overload_us(self) -> tuple[int, int] | None:
         """The period whose bottleneck is of interest: that in which the network fell behind, or
-        else the first spell of a backlog that no fault explains."""
-        spell = next((spell for spell in self.spells if not spell.in_fault), None)
+        else that of ``overload_spell``."""
+        spell = self.overload_spell
         if self.behind_us or spell is None:
             return self.behind_us
         return spell.from_us, spell.cleared_us or self.stages[-1].until_us

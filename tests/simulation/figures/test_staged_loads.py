@@ -5,6 +5,7 @@ from functools import cache
 import pytest
 
 import chainsim as api
+from chainsim.report.wording.network.load_stages import staged_load_text
 from scenarios.values.units import SECOND_US
 
 pytestmark = pytest.mark.slow
@@ -109,8 +110,37 @@ def test_a_backlog_that_an_outage_began_says_so():
     crash = ("validators=4", "faults=['crash nodes=v1,v2 at=10s for=5s']")
     assert [spell.in_fault for spell in load_of("5s:4 40s:4", *crash).spells] == [True]
     [spell] = load_of("5s:2 40s:2", *crash).spells
-    assert (spell.in_fault, spell.from_us) == (True, 10 * SECOND_US)
+    assert (spell.in_fault, spell.is_due_to_faults, spell.from_us) == (True, True, 10 * SECOND_US)
+    assert load_of("5s:2 40s:2", *crash).bottleneck is None
     assert not load_of(SPIKE).spells[0].in_fault
+
+
+def test_an_overload_during_a_fault_comes_first_and_keeps_its_limit():
+    faults = "faults=['crash node=v0 at=5s for=8s', 'slow-fsync node=v0 factor=2.0 at=1s']"
+    load = load_of("25s:3 1ms:30 3s:30 1ms:2 15s:2", faults)
+    outage, overload = load.spells
+    assert (outage.is_due_to_faults, overload.is_due_to_faults) == (True, False)
+    assert overload.in_fault
+    assert load.largest_spell == overload
+    assert load.bottleneck.relief.setting == "consensus.block_max_txs"
+    text = staged_load_text(load, lambda at_us: f"<{at_us}>")
+    assert text.index(f"<{overload.from_us}>") < text.index(f"<{outage.from_us}>")
+
+
+def test_the_results_of_one_block_have_no_outages_between_them():
+    """Each large block outlasts the time-out, so validators give up as they send its replies."""
+    result = api.run(
+        {
+            "schema": 6,
+            "duration": "40s",
+            "cities": ["karachi", "karachi", "islamabad", "islamabad"],
+            "cpu": {"execute": "100ms"},
+            "consensus": {"signatures": "fast"},
+            "workload": [{"kind": "requests", "stages": [{"for": "6s", "rate": "30/s"}]}],
+        }
+    )
+    lengths_us = [outage.length_us for outage in result.summary.service.outages()]
+    assert min(lengths_us) > SECOND_US // 10
 
 
 def test_the_curve_serves_all_that_it_offers_and_never_more_than_the_capacity():

@@ -40,21 +40,27 @@ def staged_load_text(load: ServedLoad, moment: Callable[[int], str]) -> str:
 
 
 def onset(load: ServedLoad) -> str:
-    """Says at which offered rate the backlog of a load first began to grow."""
-    first = load.spells[0]
-    offered = rate(first.offered_per_hour, "trades" if load.transactions_each > 1 else "")
-    return f"began to grow{' during a fault,' if first.in_fault else ''} at an offered {offered}"
+    """Says at which offered rate the largest backlog of a load began to grow."""
+    spell = load.largest_spell
+    assert spell is not None
+    offered = rate(spell.offered_per_hour, "trades" if load.transactions_each > 1 else "")
+    return f"began to grow{' during a fault,' if spell.in_fault else ''} at an offered {offered}"
 
 
 def _backlog_text(load: ServedLoad, moment: Callable[[int], str]) -> str:
-    if not load.spells:
+    """Describes the largest spell, and then the others."""
+    largest = load.largest_spell
+    if largest is None:
         return "no backlog grew" if load.keeps_up is not False else ""
-    first, *later = load.spells
-    text = f"backlog {onset(load)} ({moment(first.from_us)}), and {_clearing(load, first, moment)}"
-    if later:
-        times = "once more" if len(later) == 1 else f"{len(later):,} more times"
-        text += f"; it grew {times}, and then {_clearing(load, later[-1], moment)}"
-    return text
+    clearing = _clearing(load, largest, moment)
+    text = f"backlog {onset(load)} ({moment(largest.from_us)}), and {clearing}"
+    others = [spell for spell in load.spells if spell is not largest]
+    if not others:
+        return text
+    last = others[-1]
+    which = "another" if len(others) == 1 else f"the last of {len(others):,} others"
+    began = f"began{' during a fault' if last.in_fault else ''} at {moment(last.from_us)}"
+    return f"{text}; {which} {began}, and {_clearing(load, last, moment)}"
 
 
 def _passing_limit(load: ServedLoad) -> str:

@@ -14,6 +14,7 @@ second. So the load is cut into short *slices*, each with the mean latency of it
 
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 from chainsim.results.history.request_log import RequestRow
@@ -21,6 +22,7 @@ from chainsim.results.tables.requests.backlog import NOISE_DEVIATIONS
 from chainsim.results.tables.requests.latency_trend import MILD, median_block_gap_us
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.load_stages import BacklogSpell
+from chainsim.results.values.service.periods import absence_spans
 from chainsim.results.values.spans import NEVER_US
 from scenarios.values.units import HOUR_US, SECOND_US
 from scenarios.workload.rate_profile import RateProfile
@@ -99,13 +101,28 @@ def _is_backlog(requests: Requests, spell: Sequence[Slice]) -> bool:
     # Even without a queue, a request may wait for the block that is under way, and for its own.
     if rise_us <= 2 * median_block_gap_us(rows):
         return False
+    # Chance lets arrivals outrun the service by about the root of their number.
+    backlogs = enumerate(_backlogs(requests, rows), 1)
+    return any(waiting**2 > NOISE_DEVIATIONS**2 * arrived for arrived, waiting in backlogs)
+
+
+def _backlogs(requests: Requests, rows: Sequence[RequestRow]) -> Iterator[int]:
+    """Yield how many of ``rows`` were waiting just after each of them became due."""
     ended_us = sorted(map(requests.ended_us, rows))
     for arrived, row in enumerate(rows, 1):
-        served = bisect_right(ended_us, row.due_us)
-        # Chance lets arrivals outrun the service by about the root of their number.
-        if (arrived - served) ** 2 > NOISE_DEVIATIONS**2 * arrived:
-            return True
-    return False
+        yield arrived - bisect_right(ended_us, row.due_us)
+
+
+def _is_due_to_faults(requests: Requests, spell: Sequence[Slice]) -> bool:
+    """Whether the time for which faults kept requests from being served explains at least half of
+    a spell's rise of latency. An outage adds no more than its own length to any wait."""
+    calm, worst = spell[0], max(spell, key=attrgetter("latency_us"))
+    clients = {row.client for row in worst.rows}
+    lost = requests.outages_by_faults
+    for client in requests.service.clients:
+        if client.id in clients:
+            lost |= absence_spans(client.absences or ())
+    return 2 * lost.within(calm.due_us, worst.served_us) >= worst.latency_us - calm.latency_us
 
 
 def _first_queued(spell: Sequence[Slice], min_rise_us: int) -> Sequence[Slice]:
@@ -141,6 +158,8 @@ def _described(
         offered_per_hour=profile.rate_at(from_us),
         cleared_us=None if any(row.open for row in rows) else max(map(requests.ended_us, rows)),
         in_fault=bool(fault_starts_us),
+        is_due_to_faults=_is_due_to_faults(requests, spell),
+        peak=max(_backlogs(requests, rows)),
     )
 
 

@@ -8,6 +8,8 @@ a ``Bottleneck`` lists the candidates, and a ``--vary`` option with which the us
 """
 
 from collections.abc import Iterable, Mapping, Sequence
+from fractions import Fraction
+from math import floor
 from typing import Final
 
 from msgspec.structs import replace
@@ -36,7 +38,7 @@ from scenarios.schema import Scenario
 from scenarios.syntax.overrides import quote_override
 
 CAPPED_PERCENT: Final = 90
-"""If a trial serves this percentage of the offered load, its rate is reported as "at least"."""
+"""If a trial serves this percentage of the offered load, its gain is reported as "at least"."""
 
 
 def with_bottlenecks(
@@ -65,8 +67,9 @@ def with_bottlenecks(
             if period not in bottlenecks:
                 bottlenecks[period] = _find_by_repeating(scenario, period, progress)
             bottleneck = bottlenecks[period]
-        if bottleneck.resource == "none" and load.delay == "outage":
-            bottleneck = None  # Nothing was overloaded, so the outage is the whole explanation.
+        spell = None if load.behind_us else load.overload_spell
+        if bottleneck.resource == "none" and (load.delay == "outage" or (spell and spell.in_fault)):
+            bottleneck = None  # Nothing was overloaded, so the fault is the whole explanation.
         completed.append(replace(load, bottleneck=bottleneck))
     return tuple(completed)
 
@@ -157,11 +160,12 @@ def _advice(candidates: Iterable[Candidate]) -> str:
 
 
 def _gain(relief: Relief) -> str:
-    """Describes the throughput before and after a setting was relieved."""
+    """Describes by how much a relief raised the throughput. It gives a factor, because the rates of
+    a short trial would contradict those that the run itself has measured."""
     is_capped = 100 * relief.after_per_hour >= CAPPED_PERCENT * relief.offered_per_hour
     after = min(relief.after_per_hour, relief.offered_per_hour)
-    before = f"about {format_rate(relief.before_per_hour)}" if relief.before_per_hour else "nothing"
-    return (
-        f"{relief.setting}={relief.value} serves {'at least' if is_capped else 'about'} "
-        f"{format_rate(after)} instead of {before}"
-    )
+    serves = f"{relief.setting}={relief.value} serves {'at least' if is_capped else 'about'}"
+    if not relief.before_per_hour:
+        return f"{serves} {format_rate(after)} instead of nothing"
+    tenths = Fraction(10 * after, relief.before_per_hour)
+    return f"{serves} {(floor(tenths) if is_capped else round(tenths)) / 10:,.1f} times as much"

@@ -87,8 +87,9 @@ def try_reliefs(
     Returns None if two probes would exceed ``MAX_REQUESTS``, or if the network was not
     overloaded."""
     offer = max(load.offered_per_hour, round(OVERLOAD * (load.served_per_hour or 0)))
-    if load.spells:  # The means over all stages may be far below the capacity.
-        offer = max(offer, round(OVERLOAD * load.spells[0].offered_per_hour))
+    # The means over all stages may be far below the capacity.
+    if spell := load.overload_spell or load.largest_spell:
+        offer = max(offer, round(OVERLOAD * spell.offered_per_hour))
     requests_left = MAX_REQUESTS
     # A relief can show a gain only if the offer is well above what the network serves. The run's
     # served rate was an estimate, so if the first offer turns out too low, try one higher offer.
