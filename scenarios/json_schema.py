@@ -56,8 +56,6 @@ def json_schema() -> dict[str, Any]:
     faults["items"] = {"anyOf": [faults["items"], {"type": "string"}]}
     _describe_tuning(definitions["Consensus"]["properties"]["tuning"])
     definitions = _with_toml_types(definitions)
-    # A commodity's price is an amount of money, which has too many notations for a pattern.
-    del definitions["SeriesSpec"]["properties"]["price"]["pattern"]
     _allow_extension(definitions)
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",

@@ -20,7 +20,15 @@ from nodes.ledger.versions import LATEST_RULES, RULES_V1
 from scenarios.calendar.weekdays import Weekday
 from scenarios.tables.standby_spec import Standby
 from scenarios.tables.table import Name, Table
-from scenarios.values.units import Factor, HoldDays, Money, Percent, Price, takes_file
+from scenarios.values.units import (
+    Factor,
+    HoldDays,
+    Money,
+    Percent,
+    Price,
+    PriceOrDollars,
+    takes_file,
+)
 
 LEDGER_ROLES: Final[tuple[str, ...]] = get_args(LedgerRole)
 
@@ -354,10 +362,10 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     """For a commodity: the unit of its quantities and prices, such as tonne or barrel. Left out: a
     fine ounce for a precious metal, and otherwise a nameless unit. An ``ounce`` is a fine troy
     ounce."""
-    price: Price | None = None
+    price: PriceOrDollars | None = None
     """The current price at the start, which lasts until an issue or a fixing sets another. For debt
-    it is per 100, without accrued interest; for a commodity per unit in the home currency, like
-    ``"4000 USD"``."""
+    it is per 100, without accrued interest; for a commodity per unit, in the home currency or
+    like ``"4000 USD"``. A price in US dollars stays in dollars."""
 
     def all_terms(self) -> TermsSpec | None:
         """The series' ``terms``, including a first coupon date that stands beside them."""

@@ -194,6 +194,7 @@ class Issues:
         current = prices.repeated_by_verb(series, at_us)
         fixing = current if verb.price is None else prices.fixing(verb, series, at_us)
         if fixing is None:
+            prices.require_rate(series, at_us)
             return []
         key = series.metal, surroundings.today(at_us)
         # The ledger accepts only a recent price, so the day's first issue fixes the current one

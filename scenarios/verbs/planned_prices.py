@@ -97,7 +97,8 @@ class _Timeline:
         else:
             quote, is_fixed, self._prices = None, False, _opening_prices(self._surroundings)
         self._prices.today = self._surroundings.date_at(moment.sent_us)
-        if quote and quote.usd_price_e4 and (rate_e4 := self._rates.per_usd_e4(moment)):
+        current = quote or self._prices.opening_quote(series.id)
+        if current and current.usd_price_e4 and (rate_e4 := self._rates.per_usd_e4(moment)):
             self._prices.note(tx.FxFixing(date=self._prices.today, rate_e4=rate_e4))
         bodies: list[tx.Body] = []
         if isinstance(cause, Verb):
@@ -195,8 +196,20 @@ class PlannedPrices:
         """The fixing of the price that a verb which begins at ``at_us`` states. Raises
         ``VerbError``."""
         moment = self._moment_of_verb(at_us)
-        current = self._quote(series, moment) if is_price_change(verb.price) else None
+        current = None
+        if is_price_change(verb.price):
+            if series.metal:
+                self.require_rate(series, at_us)
+            current = self._quote(series, moment)
         return _fixing(self._surroundings, self._rates, verb, series, moment, current)
+
+    def require_rate(self, series: Series, at_us: int) -> None:
+        """Raise ``VerbError`` if a verb that begins at ``at_us`` finds a commodity only with its
+        opening price in US dollars, and no rate to convert that."""
+        if self._opening.opening_quote(series.id) and not self.repeated_by_verb(series, at_us):
+            home = self._surroundings.genesis.currency
+            problem = f"{series.id} is priced in USD, but {home} has no rate against USD yet"
+            raise VerbError("price", f"{problem}; first fix its `per_usd`")
 
     def repeated_by_verb(self, series: Series, at_us: int) -> tx.PriceFixing | None:
         """The fixing with which a verb that begins at ``at_us`` would repeat a commodity's current

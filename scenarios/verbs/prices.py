@@ -19,7 +19,7 @@ from nodes.ledger.instruments.pricing import LOWEST_YIELD, UNIT_E4, round_half_u
 from nodes.ledger.instruments.quotes import PriceE4, PriceQuote, price_on
 from nodes.ledger.transactions import PriceFixing
 from nodes.ledger.values.records import MAX_RATE_E4, Series
-from scenarios.values.units import UnitError, is_price_change, ten_thousandths
+from scenarios.values.units import UnitError, in_dollars, is_price_change, ten_thousandths
 from scenarios.verbs.spec import Verb, VerbError
 
 PAR: Final = Decimal(100)
@@ -88,17 +88,18 @@ def commodity_quote(
 ) -> PriceQuote:
     """The quote that a verb's ``price`` gives a commodity. A price in US dollars stays in dollars,
     and so does a change to such a price. ``per_usd_e4`` is the home currency's rate, if any."""
-    if isinstance(price, str) and price.endswith(USD):
-        usd_price_e4 = stated_price_e4(Decimal(price.removesuffix(USD)), series, None)
+    if (dollars := in_dollars(price)) is not None:
+        usd_price_e4 = stated_price_e4(dollars, series, None)
     elif isinstance(price, str) and current and current.usd_price_e4:
         usd_price_e4 = stated_price_e4(price, series, current.usd_price_e4)
     else:
         current_e4 = current.price_e4 if current else None
         return PriceQuote(day, stated_price_e4(price, series, current_e4))
-    if per_usd_e4 is None:
+    quote = PriceQuote(day, usd_price_e4=usd_price_e4).at_rate(per_usd_e4)
+    if quote is None:
         remedy = "give the price in that currency, or first fix its `per_usd`"
         raise VerbError("price", f"the home currency has no rate against {USD} yet; {remedy}")
-    return PriceQuote(day, usd_price_e4=usd_price_e4).at_rate(per_usd_e4)
+    return quote
 
 
 def commodity_fixing(series: Series, day: datetime.date, quote: PriceQuote) -> PriceFixing:

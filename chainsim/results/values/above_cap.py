@@ -8,7 +8,7 @@ import msgspec
 
 
 class AboveCap(msgspec.Struct, frozen=True, kw_only=True):
-    """When the tokens' market value first exceeded the cap, and how far it rose."""
+    """When the tokens' market value exceeded the cap, how far it rose, and where it ended."""
 
     cap_cents: int
     from_us: int
@@ -16,3 +16,11 @@ class AboveCap(msgspec.Struct, frozen=True, kw_only=True):
     peak_cents: int
     peak_us: int
     """The time at which it first reached ``peak_cents``."""
+    breaches: int
+    """The number of times that it rose above the cap."""
+    last_from_us: int
+    """The time at which it last did."""
+    until_us: int | None
+    """The time from which it stayed within the cap; None if it ended above the cap."""
+    final_cents: int
+    """The value at the end of the run."""

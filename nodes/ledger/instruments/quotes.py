@@ -49,10 +49,13 @@ class PriceQuote(msgspec.Struct, frozen=True):
     """A commodity's price in US dollars, if it was stated so. ``price_e4`` is then its equivalent
     in the home currency, which ``at_rate`` updates."""
 
-    def at_rate(self, per_usd_e4: int | None) -> PriceQuote:
-        """The quote when a US dollar costs ``per_usd_e4`` of the home currency, if known."""
-        if self.usd_price_e4 is None or per_usd_e4 is None:
+    def at_rate(self, per_usd_e4: int | None) -> PriceQuote | None:
+        """The quote when a US dollar costs ``per_usd_e4`` of the home currency, if known. Returns
+        None for a price in dollars whose equivalent has never been known."""
+        if self.usd_price_e4 is None:
             return self
+        if per_usd_e4 is None:
+            return None if self.price_e4 is None else self
         price_e4 = Fraction(self.usd_price_e4 * per_usd_e4, UNIT_E4)
         return msgspec.structs.replace(self, price_e4=price_e4)
 

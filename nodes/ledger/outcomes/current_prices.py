@@ -100,6 +100,7 @@ class CurrentPrices:
         self._genesis: Final = genesis
         self._opening_e4: Final = {id_: to_e4(price) for id_, price in (stated or {}).items()}
         self._opening_e4.update(genesis.prices or ())
+        self._opening_usd_e4: Final = dict(genesis.usd_prices or ())
         self.today = genesis.first_business_day
         self.closed = genesis.closed
         self.series: Final = {series.id: series for series in genesis.series}
@@ -200,14 +201,14 @@ class CurrentPrices:
 
     def quote(self, id_: str) -> PriceQuote | None:
         """The latest quote of a series, at the latest exchange rate. It is None for a commodity
-        that has had no price."""
-        quote = self._latest.get(priced_name(self.series[id_]))
-        if quote is None:
-            return self.opening_quote(id_)
-        return quote.at_rate(self.per_usd_e4(self._genesis.currency))
+        that has had no price, or only one in US dollars while the home currency has no rate."""
+        quote = self._latest.get(priced_name(self.series[id_])) or self.opening_quote(id_)
+        return quote.at_rate(self.per_usd_e4(self._genesis.currency)) if quote else None
 
     def opening_quote(self, id_: str) -> PriceQuote | None:
-        """The quote of a series before any issue or fixing."""
+        """The quote of a series before any issue or fixing. One in US dollars needs ``at_rate``."""
+        if usd_price_e4 := self._opening_usd_e4.get(id_):
+            return PriceQuote(self._genesis.first_business_day, usd_price_e4=usd_price_e4)
         price_e4 = self._opening_e4.get(id_, None if self.series[id_].metal else PER_100_E4)
         return PriceQuote(self._genesis.first_business_day, price_e4) if price_e4 else None
 

@@ -54,7 +54,7 @@ from scenarios.tables.genesis_spec import (
 from scenarios.tables.table import REGULATORS, means_regulator
 from scenarios.values.commodity_units import unit_named
 from scenarios.values.money import parse_amount, tokens_in_major_units, unknown_asset_hint
-from scenarios.values.units import UnitError, ten_thousandths
+from scenarios.values.units import UnitError, in_dollars, ten_thousandths
 from scenarios.verbs.prices import MAX_COMMODITY_PRICE, MAX_DEBT_PRICE
 
 MAX_CROWD_ID: Final = 56
@@ -81,6 +81,11 @@ def checked_genesis(
         elif path != "validators":  # reported by the rule for [[validators]]
             errors.append(places.located(path, message + _asset_hint(genesis, path)))
     errors += places.zero_balance_problems(genesis)
+    if genesis.usd_prices and not genesis.rules.market_prices:
+        problem = f"a price in USD needs rules version 13; give it in {genesis.currency}"
+        for path, series in entries("genesis.series", scenario.genesis.series, SeriesSpec):
+            if in_dollars(series.price):
+                errors.append(ScenarioError(f"{path}.price", problem))
     if not errors and scenario.genesis.cash_scale is not None:
         genesis = with_scaled_cash(genesis, scenario.genesis.cash_scale)
         if any(genesis.problems()):
@@ -138,7 +143,8 @@ def _number_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
         numbers.append((f"{path}.pkr_per_usd", series.pkr_per_usd))
         numbers.append((f"{path}.per_usd", series.per_usd))
         highest = MAX_COMMODITY_PRICE if series.metal else MAX_DEBT_PRICE
-        yield from _outside({f"{path}.price": series.price}, "a price", Decimal("0.0001"), highest)
+        price = series.price if (dollars := in_dollars(series.price)) is None else dollars
+        yield from _outside({f"{path}.price": price}, "a price", Decimal("0.0001"), highest)
         shares = {
             f"{path}.rules.{name}": getattr(series.rules, name, None)
             for name in SHARE_LIMITS.values()

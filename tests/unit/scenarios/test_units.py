@@ -123,6 +123,7 @@ NEARLY_VALID = {
     "percent": NUMBER + "%?",
     "share-limit": r"[0-9]{1,2}(\.[0-9]{1,5})?%|none",
     "price": NUMBER + "%?",
+    "price-or-dollars": NUMBER + "%?",
     "price-or-change": r"[+-]?[0-9]{1,12}(\.[0-9]{1,12})? ?(%|USD)?",
     "money": NUMBER + " (PKR|EUR|JPY)",
     "quantity": NUMBER + " oz",

@@ -1,6 +1,7 @@
 """Tells a run's summary that the tokens were worth more than the cap on issuance."""
 
 from chainsim.results.values.summary import RunSummary
+from chainsim.support.text.prose import format_times
 from chainsim.support.text.quantities import percent_up
 from chainsim.support.text.scales import spoken
 from nodes.ledger.conventions.currencies import USD
@@ -8,15 +9,17 @@ from scenarios.tables.metrics import CAP_USED, MARKET_VALUE
 
 
 def above_cap_clause(summary: RunSummary) -> str:
-    """Says when the market value exceeded the cap, and by how much; empty if it never did."""
+    """Says when the market value exceeded the cap, by how much, and whether it ended above the cap.
+    It is empty if the value never exceeded the cap."""
     above = summary.highlights and summary.highlights.above_cap
     if not above:
         return ""
     clock, figures = summary.clock, summary.measured
     bound = "at least " if figures[MARKET_VALUE].at_least else ""
-    peak = (
-        f"{bound}{spoken(above.peak_cents, USD)} ({percent_up(above.peak_cents, above.cap_cents)})"
-    )
+
+    def value(cents: int) -> str:
+        return f"{bound}{spoken(cents, USD)} ({percent_up(cents, above.cap_cents)})"
+
     rise = (
         "with"
         if above.peak_us == above.from_us
@@ -24,8 +27,17 @@ def above_cap_clause(summary: RunSummary) -> str:
     )
     clause = (
         f"the market value exceeded the cap of {spoken(above.cap_cents, USD)} at "
-        f"{clock.at(above.from_us)}, {rise} {peak}"
+        f"{clock.at(above.from_us)}, {rise} {value(above.peak_cents)}; it "
     )
+    if above.breaches > 1:
+        times = format_times(above.breaches)
+        clause += f"rose above the cap {times}, last at {clock.at(above.last_from_us)}, and "
+    if above.until_us is not None:
+        clause += f"stayed within the cap from {clock.at(above.until_us)}"
+    elif above.final_cents == above.peak_cents:
+        clause += "ended at that peak"
+    else:
+        clause += f"ended above the cap, with {value(above.final_cents)}"
     if CAP_USED in figures:
         clause += f"; the ledger counted at most {figures[CAP_USED]}"
     return clause

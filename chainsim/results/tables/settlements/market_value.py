@@ -18,6 +18,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from decimal import Decimal
 from fractions import Fraction
+from itertools import groupby
 from operator import attrgetter
 from typing import Final, NamedTuple
 
@@ -235,11 +236,25 @@ class ValueMeter:
             return None
         above_cap, cap_cents = None, books.policies.programme_cap_cents
         if cap_cents is not None and peak.cents > cap_cents:
-            first = next(total for total in totals if total.cents > cap_cents)
-            above_cap = AboveCap(
-                cap_cents=cap_cents,
-                from_us=self._executed_us[first.height],
-                peak_cents=peak.cents,
-                peak_us=self._executed_us[peak.height],
-            )
+            above_cap = self._above_cap(totals, peak, cap_cents)
         return PeakValue(peak.cents, is_lower_bound, above_cap)
+
+    def _above_cap(self, totals: Sequence[Total], peak: Total, cap_cents: int) -> AboveCap:
+        """The course of ``totals`` whose ``peak`` exceeds the cap."""
+        rises_us: list[int] = []
+        fall_us: int | None = None
+        for is_above, stretch in groupby(totals, lambda total: total.cents > cap_cents):
+            from_us = self._executed_us[next(stretch).height]
+            if is_above:
+                rises_us.append(from_us)
+            fall_us = None if is_above else from_us
+        return AboveCap(
+            cap_cents=cap_cents,
+            from_us=rises_us[0],
+            peak_cents=peak.cents,
+            peak_us=self._executed_us[peak.height],
+            breaches=len(rises_us),
+            last_from_us=rises_us[-1],
+            until_us=fall_us,
+            final_cents=totals[-1].cents,
+        )

@@ -107,6 +107,46 @@ def test_the_summary_has_the_first_time_above_the_cap_and_that_of_the_peak(run):
     assert run.ok
 
 
+def test_the_summary_counts_the_rises_above_the_cap_and_has_the_final_value(run):
+    above = run.summary.highlights.above_cap
+    assert (above.breaches, above.final_cents) == (1, 4800_00)
+    assert f"{run.summary.clock.moment(above.until_us):%d %H:%M}" == "03 11:00"
+    again = {
+        "at": datetime.datetime.fromisoformat("2027-03-03T11:30"),
+        "fix": "GOLD",
+        "price": "1700 EUR",
+    }
+    summary = chainsim.run(market(steps=[*market()["steps"], again])).summary
+    above = summary.highlights.above_cap
+    assert (above.breaches, above.until_us, above.final_cents) == (2, None, 5200_00)
+    assert f"{summary.clock.moment(above.last_from_us):%d %H:%M}" == "03 11:30"
+    assert "ended above the cap, with 5,200.00 USD" in above_cap_clause(summary)
+
+
+def market_with_gold_in_dollars(*steps, price="1250 USD", **changes):
+    tables = market(steps=[market()["steps"][0], *steps], **changes)
+    tables["genesis"]["series"][1]["price"] = price
+    return tables
+
+
+@pytest.mark.parametrize(("change", "usd"), [("+0%", 1250), ("+10%", 1375)])
+def test_an_opening_price_in_dollars_stays_in_dollars(change, usd, tmp_path):
+    steps = [EURO_DOWN, {"fix": "GOLD", "price": change}, {"fix": "EUR", "per_usd": 2}]
+    gold = chainsim.run(market_with_gold_in_dollars(*steps), out=tmp_path).chain.holders("GOLD")
+    assert gold.value.market_value.major == 2 * usd
+    saved = tomllib.loads(next(tmp_path.rglob("scenario.toml")).read_text(encoding="utf-8"))
+    assert saved["genesis"]["series"][1]["price"] == "1250 USD"
+
+
+def test_an_opening_price_in_dollars_needs_a_rate_and_current_rules():
+    with pytest.raises(chainsim.Refused, match="EUR has no rate against USD yet"):
+        chainsim.run(market_with_gold_in_dollars(workload=[{"kind": "days"}]))
+    with pytest.raises(chainsim.Refused, match="needs rules version 13"):
+        chainsim.run(market_with_gold_in_dollars(), ["genesis.rules_version=12"])
+    with pytest.raises(chainsim.Refused, match="expected a price from"):
+        chainsim.run(market_with_gold_in_dollars(price="0 USD"))
+
+
 def test_a_value_that_only_reaches_the_cap_is_not_above_it():
     run = chainsim.run(market(steps=market()["steps"][:1]))
     assert run.summary.figures["market_value"] == 5000_00
