@@ -129,14 +129,23 @@ def test_an_overload_during_a_fault_comes_first_and_keeps_its_limit():
 
 def test_the_results_of_one_block_have_no_outages_between_them():
     """Each large block outlasts the time-out, so validators give up as they send its replies."""
+    stages = (("10s", 5), ("30s", 25), ("10s", 25), ("20s", 5), ("30s", 5))
+    load = {"stages": [{"for": length, "rate": f"{rate}/s"} for length, rate in stages]}
+    banks = [
+        {"id": id_, "role": "bank", "city": city, "balance": ["100 million PKR"]}
+        for id_, city in (("a", "karachi"), ("b", "karachi"), ("c", "islamabad"))
+    ]
+    parties = [{"id": "cb", "role": "central-bank", "city": "karachi"}, *banks]
     result = api.run(
         {
             "schema": 6,
-            "duration": "40s",
+            "name": "salary",
+            "duration": "130s",
             "cities": ["karachi", "karachi", "islamabad", "islamabad"],
-            "cpu": {"execute": "100ms"},
+            "cpu": {"execute": "50ms"},
             "consensus": {"signatures": "fast"},
-            "workload": [{"kind": "requests", "stages": [{"for": "6s", "rate": "30/s"}]}],
+            "genesis": {"include": "none", "currencies": ["PKR"], "parties": parties},
+            "workload": [{"kind": "transfers", "ordered": False} | load],
         }
     )
     lengths_us = [outage.length_us for outage in result.summary.service.outages()]
