@@ -60,7 +60,7 @@ class Explore(Table, frozen=True, kw_only=True):
     """Probability that a run has small ``[consensus.limits]``, windows and blocks, and frequent
     compactions. Left out: 35 %."""
     configure: Probability | None = None
-    """Probability that a run changes consensus settings with the verb ``configure``. Left out: 8 %
+    """Probability that a run changes consensus settings with the verb ``configure``. Left out: 7 %
     under PBFT and QBFT with up to 7 validators, unless ``kinds``, ``expect.within`` or
     ``expect.checks`` is set."""
 

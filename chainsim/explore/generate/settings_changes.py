@@ -38,7 +38,7 @@ from scenarios.values.units import HOUR_US
 from scenarios.verbs.spec import ANY_CODE, Verb
 from scenarios.workload.verbs import Verbs
 
-CHANCE: Final = 80_000
+CHANCE: Final = 70_000
 """Probability (ppm) that a run changes settings, unless ``explore.configure`` gives another."""
 QUARTERS: Final = (1, 2, 3, 8, 16)
 """The choices for a new time-out or block interval, in quarters of the scenario's own value."""
