@@ -6,7 +6,7 @@ market is open: its daily ``hours``, or the business days of ``weeks`` if days l
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import accumulate, pairwise
+from itertools import accumulate, pairwise, takewhile
 from typing import ClassVar, Final, Literal, Self
 
 from msgspec.structs import replace
@@ -53,6 +53,9 @@ class Steady(Workload, frozen=True, kw_only=True):
     """Whether the load pauses outside ``calendar.hours``. Left out: false if both ``start`` and
     ``stop`` are given, otherwise true. The load always pauses on weekends and holidays. ``dvp`` and
     ``trades`` start only trades that can finish before the close."""
+    plan_until: Time | None = None
+    """The ``stop`` for which random arrivals are drawn, if the load was stopped earlier. A saved
+    live run states it after ``rate`` was typed, so that the arrivals until then stay the same."""
 
     def profile(self) -> RateProfile | None:
         """The rate over time, if the load has stages. ``rate`` is then the highest of them."""
@@ -135,6 +138,9 @@ class Steady(Workload, frozen=True, kw_only=True):
         even = self.even_times(context.hours, context.real_weeks)
         if self.arrivals != "random":
             return even
+        if self.plan_until and self.plan_until > self.stop:
+            drawn = replace(self, stop=self.plan_until).arrival_times(context)
+            return takewhile(lambda at_us: at_us < self.stop, drawn)
         stream = context.stream("arrivals")
         periods = self.periods(context.hours, context.real_weeks)
         if profile := self.profile():
@@ -161,7 +167,12 @@ class Steady(Workload, frozen=True, kw_only=True):
                 remedy = 'for a sudden step, write "1ms"'
                 yield ScenarioError(f"stages[{index}].for", f"expected more than zero; {remedy}")
                 return
-        hours, clipped = context.hours, replace(self, stop=min(self.stop, context.duration_us))
+        if self.plan_until and self.plan_until > context.end_us:
+            yield ScenarioError("plan_until", "this time is after the end of the run; remove it")
+            return
+        # The arrivals up to `plan_until` are drawn too, so they count towards the limit.
+        drawn_us = max(min(self.stop, context.duration_us), self.plan_until or 0)
+        hours, clipped = context.hours, replace(self, stop=drawn_us)
         if context.real_weeks and context.real_weeks.date_at(clipped.stop).year > LATEST_YEAR:
             yield ScenarioError("stop", f"expected a time up to the year {LATEST_YEAR}")
             return

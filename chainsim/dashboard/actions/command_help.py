@@ -114,7 +114,7 @@ def next_word_completions(run: LiveRun, text: str) -> list[str]:
         return [f"{word} " for word in assets + offered]
     if kind == "show":
         return [*values["ASSET"], *values["PARTY"], *values["ACCOUNT"], "parties", "assets"]
-    if kind == "save":
+    if kind in ("rate", "save"):
         return []
     if kind == "heal":
         return values["FAULT"] + values["NODE"]
@@ -134,6 +134,7 @@ def examples(run: LiveRun, text: str) -> list[str]:
     half = max(1, len(ids) // 2)
     example_arguments["partition"] = f"{','.join(ids[:half])} {','.join(ids[half:])}"
     example_arguments["configure"] = f"request_timeout=5s leaders={','.join(ids[-2:])}"
+    example_arguments["rate"] = "500"
     example_arguments["crash"] = f"node={ids[-1]} for=10s"
     kind, *_ = _last_command(text) or [""]
     if not (form := _command_syntax(kind)):
@@ -181,6 +182,8 @@ def _command_syntax(kind: str) -> str:
         return " ".join((*parts, "[at=TIME] [FIELD=VALUE ...]"))
     if kind == "show":
         return "show [ASSET, PARTY, a block's height, or a list: parties, assets] [--all]"
+    if kind == "rate":
+        return "rate RATE: a number per second, or like 30/m; 0 stops the load"
     if kind == "save":
         return "save [FILE]"
     return "heal [FAULT or NODE]" if kind == "heal" else ""

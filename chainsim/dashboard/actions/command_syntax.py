@@ -31,7 +31,7 @@ _GROUPS: Final = {
     "governance": GOVERNANCE,
     # The kinds in `VERB_OF`, such as add-validator, are listed under their verbs instead.
     "faults": [kind for kind in FAULTS if kind not in VERB_OF],
-    "other": ("show", "heal", "undo", "save", "help", "quit"),
+    "other": ("show", "rate", "heal", "undo", "save", "help", "quit"),
 }
 COMMANDS: Final = tuple(chain(*_GROUPS.values()))
 COMMAND_LIST: Final = tuple(lines_by_group(_GROUPS))

@@ -1,9 +1,9 @@
 """Executes the commands of the dashboard's ``:`` prompt, and describes their results.
 
-A command injects a fault (``crash node=v1``), ends faults (``heal``), or is a *verb*: an action
-such as ``pay 10 USD from a to b``, which sends one or more transactions. The ledger answers each
-with a *receipt*. Every command is added to the run's scenario, so that the run can be saved and
-repeated.
+A command injects a fault (``crash node=v1``), ends faults (``heal``), changes the load
+(``rate 500``), or is a *verb*: an action such as ``pay 10 USD from a to b``, which sends one or
+more transactions. The ledger answers each with a *receipt*. Every command is added to the run's
+scenario, so that the run can be saved and repeated.
 """
 
 from msgspec.structs import replace
@@ -19,6 +19,7 @@ from chainsim.dashboard.actions.live_faults import FaultSwitch, kind_of
 from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.results.figures.highlights.fault_lines import revived_crashes
+from chainsim.runs.live_business.live_rate import with_rate
 from chainsim.runs.live_business.live_verbs import SentVerb
 from chainsim.runs.live_business.recording import ended
 from chainsim.support.exit_codes import Refused
@@ -34,10 +35,12 @@ from scenarios.faults.membership import VERB_OF, verb_table
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.loading.stage1_read.by_hand import changed_by_hand
 from scenarios.loading.stage1_read.fault_line import read_fault_line, stated_fault_table
+from scenarios.loading.stage2_convert.load_options import rate_with_unit
 from scenarios.loading.stage3_check.implied import with_workloads
 from scenarios.plan.node_names import NodeNames
 from scenarios.schema import Scenario
 from scenarios.syntax.typed_line import split_line, unquoted
+from scenarios.values.units import UnitError, parse_rate_or_zero, show_rate
 from scenarios.verbs.outcome import VerbOutcome
 from scenarios.verbs.spec import Verb, VerbError
 from scenarios.verbs.table import VERBS
@@ -72,6 +75,8 @@ def _dispatch(run: LiveRun, words: list[str], leader: str | None) -> str:
         return _start_verb(run, _verb_of_fault(run, f"{kind} {rest}", leader), leader)
     if kind in FAULTS or kind in BEHAVIOURS:
         return _inject_fault(run, f"{kind} {rest}", leader)
+    if kind == "rate":
+        return _change_rate(run, unquoted(rest))
     if kind == "heal":
         return _heal(run, unquoted(rest))
     if kind in COMMANDS:  # such as undo, which the caller handles if it has no arguments
@@ -134,6 +139,28 @@ def _inject_fault(run: LiveRun, line: str, leader: str | None) -> str:
             end = f"{end} every {long_duration(fault.every)}"
     name = f"{fault.kind} of {planned.what}" if planned.what else fault.kind
     return f"{name} from {when} {end}{FaultSwitch(run).warning(fault)}"
+
+
+def _change_rate(run: LiveRun, text: str) -> str:
+    """Changes the rate of the scenario's load from now on. Returns a confirmation."""
+    if run.REAL:
+        raise Refused(
+            "with --real, the prompt takes only faults and heal; set the rate with --rate"
+        )
+    try:
+        per_hour = parse_rate_or_zero(rate_with_unit(text))
+    except UnitError as error:
+        raise Refused(f"rate: {error}") from None
+    base, clock = run.recording.base, run.model.info.clock
+    workloads, part = with_rate(base, run.next_us, per_hour)
+    scenario = run.continued()
+    _validate(with_workloads(scenario, (*workloads, *scenario.workload[len(base.workload) :])))
+    message = f"the load stops at {clock.at(run.next_us)}"
+    if part:
+        rate = f"{show_rate(per_hour)} of {part.__struct_config__.tag}"
+        message = f"{rate} from {clock.at(part.start)} until {clock.at(part.stop)}"
+    run.replace_workloads(f"rate {text}", workloads)
+    return message
 
 
 def _validate(scenario: Scenario) -> None:

@@ -3,7 +3,7 @@
 From top to bottom, it has:
 
 - the top line, four *tiles* with the main figures, and a line on the *cause* of any trouble;
-- a *lane* (timeline) for each validator, the time axis, and two charts;
+- a *lane* (timeline) for each validator, the time axis, and the charts;
 - *bands* of boxes: history and tokens, the *waterfall* (a bar for each validator's progress with
   one block), and the latest blocks and deals.
 
@@ -33,7 +33,7 @@ BOX_ROWS: Final = 6
 """The minimum height of the history box and the tokens box, including their titles."""
 MAX_WATERFALL_ROWS: Final = 10
 CHART_ROWS: Final = range(5, 11)
-"""The range for the combined height of the two charts, on a screen with rows to spare."""
+"""The range for the combined height of the charts, on a screen with rows to spare."""
 
 
 class Band(NamedTuple):

@@ -12,13 +12,14 @@ bisection, and a frame costs the same however long the run is.
 from array import array
 from bisect import bisect_left, bisect_right
 from collections import defaultdict, deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from enum import IntEnum, auto
 from functools import lru_cache, partial
 from itertools import pairwise
 from operator import attrgetter
 from typing import Final, NamedTuple
 
+from chainsim.dashboard.model.load import LoadLog
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.values.spans import NEVER_US
 from chainsim.runs.build import Simulation
@@ -151,7 +152,10 @@ class LaneLog:
         """The times at which another request became the oldest open one."""
         self._oldest_us: Final = _times([NEVER_US])
         """After each of those changes: when the oldest open request was offered."""
-        self._final_us: Final = _times()
+        self.load: Final = LoadLog()
+        self._held: Final[set[object]] = set()
+        """The plan's steps that are due, but wait for earlier ones before they are offered."""
+        self._final_us: Final = self.load.final_us
         self._waits_us: Final = _times()
         """The wait of each final request, in the order of ``_final_us``."""
         self._longest_us: Final = lru_cache(1024)(self._longest_wait_us)
@@ -179,7 +183,9 @@ class LaneLog:
             subscribe(kind, self._on_change)
         subscribe(records.Offered, self._on_offered)
         subscribe(records.Final, self._on_final)
-        subscribe(records.Refused, self._note_oldest)
+        subscribe(records.Refused, self._on_refused)
+        subscribe(records.Held, self._on_held)
+        subscribe(records.Dropped, self._release)
 
     # Queries. A column lasts from one of the ``edges_us`` until just before the next.
 
@@ -234,6 +240,10 @@ class LaneLog:
             since_us, obstacle = requests[0].offered_us or 0, absences.now.get(client)
             yield Waiter(since_us, client, absences.excused_until_us(client), obstacle)
 
+    def held_up_by(self, clients: Collection[NodeId]) -> int:
+        """The number of these clients' open requests, and of the steps that may wait for them."""
+        return sum(len(self._open_by_client[client]) for client in clients) + len(self._held)
+
     @property
     def last_final_us(self) -> int:
         return self._final_us[-1] if self._final_us else 0
@@ -246,11 +256,6 @@ class LaneLog:
         """When a node first had a block of this height; ``NEVER_US`` if it has had none."""
         times_us = self._reached_us[node]
         return times_us[height - 1] if height <= len(times_us) else NEVER_US
-
-    def finals(self, edges_us: Sequence[int]) -> list[int]:
-        """The number of requests that became final in each column."""
-        indices = [bisect_left(self._final_us, edge_us) for edge_us in edges_us]
-        return [last - first for first, last in pairwise(indices)]
 
     def waits_us(self, edges_us: Sequence[int]) -> list[int]:
         """The longest wait of the requests that became final in each column, or outlasted it."""
@@ -338,14 +343,39 @@ class LaneLog:
 
     def _on_offered(self, record: records.Offered) -> None:
         if request := self._requests.rows.get((record.node, record.ticket)):
+            if record.step in self._held:
+                self._held.remove(record.step)
+            else:
+                self.load.arrived_us.append(record.at_us)
             self._open.append(request)
             self._open_by_client[record.node].append(request)
             self._note_oldest(record)
+        else:
+            self._release(record)
+
+    def _on_held(self, record: records.Held) -> None:
+        if record.step not in self._held:
+            self._held.add(record.step)
+            self.load.arrived_us.append(record.at_us)
+
+    def _release(self, record: records.Offered | records.Dropped) -> None:
+        """Takes a held step off the backlog, because it won't become a request."""
+        if record.step in self._held:
+            self._held.remove(record.step)
+            self.load.leave(record.at_us)
+
+    def _on_refused(self, record: records.Refused) -> None:
+        request = self._requests.rows.get((record.node, record.ticket))
+        request = request or self._requests.sent(record.node, record.number)
+        if request and (request.client, request.ticket) in self._requests.rows:
+            self.load.leave(record.at_us)
+        self._note_oldest(record)
 
     def _on_final(self, record: records.Final) -> None:
         request = self._requests.sent(record.node, record.number)
         if request and (request.client, request.ticket) in self._requests.rows:
             self._final_us.append(record.at_us)
+            self.load.leave(record.at_us)
             self._waits_us.append(record.at_us - (request.offered_us or 0))
             self._note_oldest(record)
 

@@ -12,7 +12,7 @@ The simulation advances in *slices* of a few milliseconds, so that the screen st
 """
 
 import gc
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from typing import ClassVar, Final
 
 import msgspec
@@ -42,10 +42,12 @@ from scenarios.faults.membership import LASTING
 from scenarios.loading.cross_field_rules.fault_budget import relax_safety_if_over_f
 from scenarios.loading.stage1_read.by_hand import changed_by_hand
 from scenarios.loading.stage1_read.shipped_expectations import DROPPED_KEYS
+from scenarios.loading.stage3_check.implied import with_workloads
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import Expect
 from scenarios.verbs.outcome import VerbOutcome
 from scenarios.verbs.spec import Verb
+from scenarios.workload import Workload
 
 SLICE_NS: Final = 8_000_000
 """Target wall-clock duration of one simulation slice."""
@@ -347,6 +349,13 @@ class LiveRun:
             sent.on_done = self._keep_block
             is_in_place = extend_plan(self.simulation, scenario, sent.submissions, len(verbs) - 1)
         self._apply(is_in_place, keeps_past=False)
+
+    def replace_workloads(self, name: str, workloads: Iterable[Workload]) -> None:
+        """Replaces the scenario's own workloads by ones that the caller has validated. They are
+        planned before a run, so this needs a new execution. ``name`` is for ``undo``."""
+        self._remember(name)
+        self.recording.base = with_workloads(self.recording.base, workloads)
+        self._apply(False, keeps_past=False)
 
     def undo(self) -> str | None:
         """Takes back the last change, if any, and re-executes the run; returns its name."""

@@ -25,6 +25,7 @@ from chainsim.dashboard.model.censorship import Censorship
 from chainsim.dashboard.model.facts import RunInfo, Tab, column_time
 from chainsim.dashboard.model.lanes import LaneLog, LaneState, Mark, Stretch
 from chainsim.dashboard.model.live_run import LiveRun
+from chainsim.dashboard.model.load import MIN_WINDOW_US, Load
 from chainsim.dashboard.model.margin import Margin
 from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.money import LedgerStatus
@@ -206,6 +207,21 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @cached_property
     def outages(self) -> list[Outage]:
         return self.service.outages()
+
+    @cached_property
+    def load(self) -> Load:
+        """The present load. A backlog is no overload if an outage caused it, or if it consists of
+        the requests of clients that are absent or censored."""
+        lanes, now_us = self.lanes, self.now_us
+        # A client that has just returned still has its backlog.
+        recent_us = max(0, now_us - MIN_WINDOW_US)
+        absent = [each.client for each in lanes.waiters() if each.excused_until_us > recent_us]
+        return lanes.load.load(
+            now_us,
+            self.model.history.settings.now.block_interval_us,
+            from_us=self.outages[-1].until_us if self.outages else 0,
+            excused=lanes.held_up_by(absent) + len(self.kept_out) if absent or self.kept_out else 0,
+        )
 
     @cached_property
     def stretches(self) -> dict[NodeId, list[Stretch]]:

@@ -48,6 +48,7 @@ class Flow(Enum):
     RESUMED = auto()
     """An outage has ended within the recent time."""
     OVERLOADED = auto()
+    """The backlog keeps growing, or an exhausted resource makes requests late."""
     STALLED = auto()
     """A request waits in an outage, or has outlasted the request time-out without any block."""
     ENDED = auto()
@@ -115,6 +116,8 @@ def network_of(scene: Scene) -> Network:
     causes_us += [check.at_us for check in scene.properties if check.is_unsafe]
     if scene.service.periods[-1].state != "serving":
         causes_us.append(scene.service.periods[-1].from_us)
+    if (growing_us := growing_since_us(scene)) is not None:
+        causes_us.append(growing_us)
     if scene.view_change:
         causes_us += [change.started_us for change in scene.model.view_changes[-1:]]
     if not causes_us and has_cut_links(scene):
@@ -123,6 +126,11 @@ def network_of(scene: Scene) -> Network:
     if causes_us:
         return Network(Health.DEGRADED, min(causes_us))
     return Network(Health.HEALTHY, _recovered_us(scene))
+
+
+def growing_since_us(scene: Scene) -> int | None:
+    """When the backlog began to grow; None if it doesn't grow, or if the run is over."""
+    return None if scene.mode == "OVER" else scene.load.growing_since_us
 
 
 def has_cut_links(scene: Scene) -> bool:
@@ -213,7 +221,7 @@ def speed_health(scene: Scene) -> Speed:
         flow = Flow.ENDED
     elif is_overdue or (state in OUTAGE_STATES and lanes.oldest_open_us <= now_us):
         flow = Flow.STALLED
-    elif state == "saturated":
+    elif state == "saturated" or growing_since_us(scene) is not None:
         flow = Flow.OVERLOADED
     elif now_us - max(lanes.oldest_open_us, lanes.last_final_us) >= RECENT_US:
         flow = Flow.WAITING

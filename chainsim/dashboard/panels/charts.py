@@ -1,68 +1,113 @@
-"""The dashboard's two bar charts: the requests that became final, and the wait for finality.
+"""The dashboard's bar charts: the requests offered and served, their backlog, and their wait.
 
 They stand below the *lanes* (the validators' timelines), and share their time axis. An outage is
-drawn as a *band*, a labelled strip in the bottom row of the first chart.
+drawn as a *band*, a labelled strip in the bottom row of the served requests.
 """
 
+from bisect import bisect_left
 from collections.abc import Sequence
+from functools import cache
 from itertools import groupby, pairwise
-from math import ceil
-from typing import Final
+from typing import Final, NamedTuple
 
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.lanes import UNABLE, Columns, labelled_band
 from chainsim.dashboard.panels.palette import SHADES
-from chainsim.dashboard.panels.rows import Row, Span, cells, fitting, row, span
+from chainsim.dashboard.panels.rows import Row, Span, cells, fitting, row
 from chainsim.dashboard.panels.time_axis import TimeAxis
-from chainsim.dashboard.sentences.wording import short_wait
-from chainsim.support.text.quantities import format_rate, long_duration
+from chainsim.dashboard.sentences.wording import short_rate, short_wait
+from chainsim.support.text.quantities import long_duration, plural
 from scenarios.values.units import HOUR_US
 
 BARS: Final = " ▁▂▃▄▅▆▇█"
+STEPS: Final = len(BARS) - 1
+"""A cell has this many steps of height, and a bar's length is counted in those steps."""
 MIN_WAIT_SCALE_US: Final = 5_000_000
 """The shortest wait that fills the chart, so that ordinary waits don't look like an outage."""
+MIN_BACKLOG_SCALE: Final = 20
+"""The smallest backlog that fills the chart. At higher rates, it is the requests of
+``MIN_WAIT_SCALE_US``."""
+
+
+class Chart(NamedTuple):
+    """A chart's rows from the top down, and its label."""
+
+    titles: tuple[str, ...]
+    """From the longest to the shortest."""
+    figure: str
+    bars: list[list[Span]]
 
 
 def charts(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[Row]:
-    """Draws both charts in ``height`` rows together. The waits include those of open requests."""
-    finals, waits_us = scene.lanes.finals(axis.edges_us), scene.lanes.waits_us(axis.edges_us)
-    # `format_rate` formats a rate that is given per hour.
-    rate = format_rate(max(finals) * HOUR_US // axis.step_us) if any(finals) else "0/s"
-    # "flow" and "heat" name colour gradients of the palette.
-    flow = _bars(finals, height - height // 2, "flow", 1)
-    _mark_outages(scene, axis, finals, flow[-1])
-    heat = _bars(waits_us, height // 2, "heat", MIN_WAIT_SCALE_US)
+    """Draws the charts in ``height`` rows together."""
     rows = []
-    for titles, peak, bars in (
-        (("final requests", "final"), rate, flow),
-        (("wait for finality", "wait"), short_wait(max(waits_us)), heat),
-    ):
-        label = row(
-            cells(f"   {fitting(titles, columns.name - 4)}", columns.name),
-            span("peak ", "dim"),
-            cells(peak, columns.labels - columns.name - len("peak ")),
-        )
+    for titles, figure, bars in _charts(scene, axis, height):
+        title = cells(f"   {fitting(titles, columns.name - 4)}", columns.name)
+        label = title + cells(figure, columns.labels - columns.name)
         for line in bars:
             # Join neighbouring cells that look the same into one span.
-            joined = ((glyph * len(list(same)), style) for (glyph, style), same in groupby(line))
+            joined = [(glyph * len(list(same)), style) for (glyph, style), same in groupby(line)]
             # The label stands at the foot, where even the lowest bars are.
-            head = label if line is bars[-1] else row(" " * columns.labels)
-            rows.append(row(*head, " " * (columns.lane - axis.columns), *joined))
+            head = label if line is bars[-1] else " " * columns.labels
+            rows.append((*row(head + " " * (columns.lane - axis.columns)), *joined))
     return rows
 
 
-def _bars(values: Sequence[int], height: int, gradient: str, min_top: int) -> list[list[Span]]:
-    """Return the rows of a bar chart from the top down. Any value above zero has a bar. The full
-    height stands for the largest value, but for at least ``min_top``."""
-    # A cell has eight steps of height, and a bar's length is counted in those steps.
-    steps, top = len(BARS) - 1, max(min_top, *values)
-    lengths = [ceil(value * steps * height / top) for value in values]
+def _charts(scene: Scene, axis: TimeAxis, height: int) -> list[Chart]:
+    """The charts from the top down. Three rows have no room for the waits, and two rows none for
+    the offered requests. The figures come from ``scene.load``, so they don't depend on the axis."""
+    log, load, edges_us = scene.lanes.load, scene.load, axis.edges_us
+    arrived = [bisect_left(log.arrived_us, edge_us) for edge_us in edges_us]
+    final = [bisect_left(log.final_us, edge_us) for edge_us in edges_us]
+    left = final
+    if len(log.left_us) > len(log.final_us):
+        left = [bisect_left(log.left_us, edge_us) for edge_us in edges_us]
+    offers = [last - first for first, last in pairwise(arrived)]
+    finals = [last - first for first, last in pairwise(final)]
+    backlogs = [came - went for came, went in zip(arrived[1:], left[1:], strict=True)]
+    offered, served = short_rate(load.offered_per_hour), short_rate(load.served_per_hour)
+    total = ""
+    if scene.mode == "OVER":
+        offered, served, total = f"{arrived[-1]:,}", f"{final[-1]:,}", " in all"
+    served += f" of {offered}" if height < 3 else total
+
+    # The two rates have the same height and scale. "meter", "flow" and "heat" are colour gradients.
+    rate_rows, top = max(1, (height + 2) // 4), max(1, *offers, *finals)
+    flow = _bars(finals, rate_rows, "flow", top)
+    _mark_outages(scene, axis, finals, flow[-1])
+    shown = [Chart(("requests served", "served"), served, flow)]
+    if height >= 3:
+        bars = _bars(offers, rate_rows, "meter", top)
+        shown.insert(0, Chart(("requests offered", "offered"), offered + total, bars))
+    rest = height - len(shown) * rate_rows
+    usual = load.served_per_hour * MIN_WAIT_SCALE_US // HOUR_US
+    bars = _bars(backlogs, rest - rest // 2, "heat", max(MIN_BACKLOG_SCALE, usual, *backlogs))
+    shown.append(Chart(("backlog",), plural(load.backlog, "request"), bars))
+    if rest > 1:
+        waits_us = scene.lanes.waits_us(edges_us)  # including those of open requests
+        bars = _bars(waits_us, rest // 2, "heat", max(MIN_WAIT_SCALE_US, *waits_us))
+        shown.append(
+            Chart(("wait for finality", "wait"), f"peak {short_wait(max(waits_us))}", bars)
+        )
+    return shown
+
+
+def _bars(values: Sequence[int], height: int, gradient: str, top: int) -> list[list[Span]]:
+    """Return the rows of a bar chart from the top down. Any value above zero has a bar, and the
+    full height stands for ``top``."""
+    lengths = [-(-value * STEPS * height // top) for value in values]
+    return [[cell_of[length] for length in lengths] for cell_of in _cells(height, gradient)]
+
+
+@cache
+def _cells(height: int, gradient: str) -> list[list[Span]]:
+    """For each row of a chart from the top down: its cell for each length of a bar."""
     rows = []
     for level in reversed(range(height)):
         line = []
-        for length in lengths:
-            part = min(steps, max(0, length - level * steps))
-            shade = (level * steps + part) * SHADES // (steps * height)
+        for length in range(STEPS * height + 1):
+            part = min(STEPS, max(0, length - level * STEPS))
+            shade = (level * STEPS + part) * SHADES // (STEPS * height)
             line.append((BARS[part], f"{gradient}.{shade}" if part else ""))
         rows.append(line)
     return rows

@@ -15,7 +15,7 @@ from rich.cells import cell_len
 
 from chainsim.dashboard.model.notices import Notice
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.model.vitals import money_safety
+from chainsim.dashboard.model.vitals import growing_since_us, money_safety
 from chainsim.dashboard.panels.headline import TONES
 from chainsim.dashboard.panels.lanes import APART, BYZANTINE, IMPAIRED, LEADS, UNABLE
 from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrap_lines
@@ -192,6 +192,10 @@ def _service(scene: Scene) -> Iterator[Entry]:
         is_over = until_us < scene.service.length_us
         length = long_duration(until_us - from_us) if is_over else _lasting(scene)
         yield Entry(from_us, Rank.OUTAGE, ("•", "warn"), "overloaded", length, weight=NEVER_US)
+    # The service's periods have an overload only once requests are late.
+    growing_us = growing_since_us(scene)
+    if growing_us is not None and scene.service.periods[-1].state != "saturated":
+        yield Entry(growing_us, Rank.ACTIVE, ("•", "warn"), "the backlog grows", _lasting(scene))
     for shortfall in scene.shortfalls:
         name = f"{shortfall.lowest.stock.asset} shortfall"
         rank, length = (Rank.FAULT, "") if shortfall.is_over else (Rank.ACTIVE, _lasting(scene))

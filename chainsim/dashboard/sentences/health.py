@@ -25,6 +25,7 @@ from chainsim.dashboard.model.scene import Scene, Statement
 from chainsim.dashboard.model.vitals import Flow, Health, has_cut_links, network_of, speed_health
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
 from chainsim.dashboard.sentences.situation import names_of, request_name, time_words
+from chainsim.dashboard.sentences.wording import short_rate
 from chainsim.report.wording.names import own_system
 from chainsim.report.wording.network import effects
 from chainsim.report.wording.network.fork import guilt
@@ -336,6 +337,12 @@ def _service_clauses(scene: Scene, level: Detail) -> Iterator[str]:
             if is_unnamed
             else "a new leader is needed"
         )
+    elif vitals.growing_since_us(scene) is not None:
+        offered, served, backlog, _ = scene.load
+        figures = f"{plural(backlog, 'request')} waiting"
+        if offered > served:
+            figures = f"{short_rate(offered)} offered, {short_rate(served)} served, {figures}"
+        yield "the ledger is overloaded" + ("" if level in BRIEF else f": {figures}")
     elif not scene.troubles and has_cut_links(scene):
         yield "some links between validators are cut"
     if setting := _setting_clause(scene):

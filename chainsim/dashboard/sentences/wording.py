@@ -14,7 +14,7 @@ from chainsim.dashboard.model.notices import Notice
 from chainsim.simulation.scheduler import CLIENT, DISK, FAULT, LINK, MESSAGE, TIMER, Entry
 from chainsim.support.text.amounts import OUNCES, Units
 from chainsim.support.text.names import node_display_name
-from chainsim.support.text.quantities import long_duration, plural
+from chainsim.support.text.quantities import format_rate, long_duration, plural
 from chainsim.support.text.scales import scale_of
 from chainsim.trace import records
 from chainsim.trace.records import (
@@ -174,6 +174,14 @@ def whole_amount(minor: int, asset: str, units: Units) -> str:
 def short_wait(us: int) -> str:
     """Formats a wait. From 10 ms to 1 s, it is rounded to whole milliseconds."""
     return long_duration(round(us, -3) if 10_000 <= us < 1_000_000 else us)
+
+
+def short_rate(per_hour: int) -> str:
+    """Formats a rate that was measured over a few seconds, and so has few exact digits."""
+    per_second = per_hour / 3600
+    if per_second < 0.1:
+        return format_rate(per_hour) if per_hour else "0/s"
+    return f"{per_second:,.0f}/s" if per_second >= 10 else f"{round(per_second, 1):g}/s"
 
 
 def bar(part: int, whole: int, width: int) -> str:

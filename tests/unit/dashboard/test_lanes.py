@@ -226,11 +226,9 @@ def test_entry_of_a_fault_has_the_phrase_of_the_summary(fault: str, tmp_path: Pa
 
 
 def test_ordinary_waits_are_drawn_low() -> None:
-    bars = re.search(
-        r"│(.*)│\n│ +wait for finality +peak [\d.]+ m?s(.*)│", picture(at(TEXT, 900_000))
-    )
+    bars = re.search(r"│ +wait for finality +peak [\d.]+ m?s(.*)│", picture(at(TEXT, 900_000)))
     assert bars is not None
-    assert set(bars[1] + bars[2]) == {" ", "▁"}
+    assert set(bars[1]) == {" ", "▁"}
 
 
 def test_entry_of_a_proposed_change_does_not_deny_its_effect_during_the_run() -> None:

@@ -172,3 +172,8 @@ def test_finality_of_random_arrivals_is_the_wait_for_the_next_block_at_any_start
     figures = build(scenario(*BESU, *load_)).run().metrics
     assert figures["finality_mean"] == pytest.approx(mean(waits_us), abs=100_000)
     assert figures["finality_max"] == pytest.approx(waits_us[-1], abs=100_000)
+
+
+def test_a_load_that_is_stopped_early_keeps_the_arrivals_that_it_is_planned_for() -> None:
+    stopped = times_us(RANDOM, "workload[0].stop=2m", "workload[0].plan_until=4m")
+    assert stopped == [at_us for at_us in times_us(RANDOM) if at_us < 120 * SECOND_US]

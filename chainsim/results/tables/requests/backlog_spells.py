@@ -87,7 +87,7 @@ def _rises(slices: Iterator[Slice], min_rise_us: int) -> Iterator[list[Slice]]:
             if has_risen and rise_us <= min_rise_us // 4:
                 yield spell
                 spell, has_risen = [], False
-            elif not has_risen and rise_us <= MILD * (latest.due_us - spell[0].due_us):
+            elif not has_risen and is_mild(rise_us, latest.due_us - spell[0].due_us):
                 spell = []
         spell.append(latest)
     if has_risen:
@@ -101,9 +101,8 @@ def _is_backlog(requests: Requests, spell: Sequence[Slice]) -> bool:
     # Even without a queue, a request may wait for the block that is under way, and for its own.
     if rise_us <= 2 * median_block_gap_us(rows):
         return False
-    # Chance lets arrivals outrun the service by about the root of their number.
     backlogs = enumerate(_backlogs(requests, rows), 1)
-    return any(waiting**2 > NOISE_DEVIATIONS**2 * arrived for arrived, waiting in backlogs)
+    return any(is_beyond_chance(waiting, arrived) for arrived, waiting in backlogs)
 
 
 def _backlogs(requests: Requests, rows: Sequence[RequestRow]) -> Iterator[int]:
@@ -123,6 +122,17 @@ def _is_due_to_faults(requests: Requests, spell: Sequence[Slice]) -> bool:
         if client.id in clients:
             lost |= absence_spans(client.absences or ())
     return 2 * lost.within(calm.due_us, worst.served_us) >= worst.latency_us - calm.latency_us
+
+
+def is_beyond_chance(excess: int, arrived: int) -> bool:
+    """Whether arrivals outran the service by more than chance lets them, which is about the root of
+    their number."""
+    return excess > 0 and excess**2 > NOISE_DEVIATIONS**2 * arrived
+
+
+def is_mild(rise_us: int, elapsed_us: int) -> bool:
+    """Whether latency rose too slowly for a spell to begin."""
+    return rise_us * MILD.denominator <= elapsed_us * MILD.numerator
 
 
 def _first_queued(spell: Sequence[Slice], min_rise_us: int) -> Sequence[Slice]:
