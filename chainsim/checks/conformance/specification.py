@@ -115,6 +115,8 @@ class FollowsSpecification(Check):
         self._reminders: Final = Reminders(self._facts, context.genesis, self._translated)
         self._rejected = False
         """Whether a safety rule is broken; that finding is always the last one."""
+        self._rejected_vote: Signed | None = None
+        """The signed message that broke a safety rule, if one did."""
         # Validators that join are checked too; those that become Byzantine no longer are.
         context.roster.on_join.append(self._track_validator)
         context.roster.on_turn.append(self._release)
@@ -216,6 +218,8 @@ class FollowsSpecification(Check):
         if tracked is not None:
             self._reaches(tracked.node, record)
             self._on_step_traced(tracked)
+        elif self._rejected_vote is not None:
+            self._explain_early_vote(self._rejected_vote, record)
 
     def _reaches(self, node: Validator, record: Reached) -> None:
         rules, event, sequence = self._specification, record.event, record.sequence
@@ -320,6 +324,22 @@ class FollowsSpecification(Check):
                 tracked.node, record.type, record.epoch, record.view, record.sequence, record.digest
             )
             self._judge(record, record.sequence, fault)
+            if fault and 4 in rule_numbers(fault):
+                self._rejected_vote = record
+
+    def _explain_early_vote(self, vote: Signed, step: Reached) -> None:
+        """Correct the finding about an unjustified ``vote``, if ``step`` justifies it in the same
+        instant. The validator then had its reason, but didn't wait for its disk. No waiver
+        allows that."""
+        event = "prepared" if vote.type == COMMIT else "pre-prepare-accepted"
+        expected = (event, vote.at_us, vote.node, vote.view, vote.sequence, vote.digest)
+        if (step.event, step.at_us, step.node, step.view, step.sequence, step.digest) == expected:
+            what = (
+                f"rule 23: sent a {vote.type} at ({vote.view}, {vote.sequence}) before its record "
+                "was durable; a Persist must precede the message among the effects"
+            )
+            self.findings.pop()
+            self.fail(vote.at_us, vote.node, vote.sequence, what, rule_name(what))
 
     def _sent(self, record: Sent) -> None:
         if record.message.TYPE != COMMIT:

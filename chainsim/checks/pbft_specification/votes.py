@@ -147,8 +147,11 @@ def send_vote_violation(
     if (epoch, view) < node.left:
         yield f"rule 12: {kind} at ({view}, {sequence}) after its VIEW-CHANGE for {node.left[1]}"
     if statement not in facts.justified[node.name]:
-        verb = {PROPOSAL: "propose", PREPARE: "accept", COMMIT: "prepare"}[kind]
-        yield f"rules 4 and 5: {kind} at ({view}, {sequence}) for a batch that it didn't {verb}"
+        step = {PROPOSAL: "proposed", PREPARE: "accepted", COMMIT: "prepared"}[kind]
+        yield (
+            f"rules 4 and 5: {kind} at ({view}, {sequence}) for a batch that its disk doesn't show "
+            f"as {step}"
+        )
 
 
 def signing_slot(kind: str, epoch: int, view: int, sequence: int) -> tuple[str, int, int, int]:

@@ -10,7 +10,7 @@ from chainsim.checks.pbft_specification.waivers import rule_numbers
 from chainsim.processes.local.feasibility import Impossible, possible
 from chainsim.testing import CheckFailed, WrongUse, cluster
 from consensus.declaration import WAIVABLE_RULES
-from consensus.effects import Report
+from consensus.effects import Persist, Report
 from consensus.events import LeaveView
 from consensus.pbft.replica import Replica
 from consensus.qbft.replica import Replica as QbftReplica
@@ -173,3 +173,17 @@ def test_exactly_the_rules_that_the_specification_reports_can_be_waived():
         for fault in re.findall(r'"(rules? \d[^":]*): ', path.read_text("utf-8")):
             reported.update(rule_numbers(fault))
     assert reported == set(WAIVABLE_RULES)
+
+
+class SendsBeforePersisting(Replica):
+    DECLARATION = Replica.DECLARATION
+
+    def handle(self, event):
+        return sorted(super().handle(event), key=lambda effect: isinstance(effect, Persist))
+
+
+def test_a_vote_that_leaves_before_its_record_is_durable_breaks_rule_23():
+    c = pay(cluster(protocol=SendsBeforePersisting))
+    (finding,) = specification_of(c.result()).findings
+    assert (finding.node, finding.category) == ("r0", "rule 23")
+    assert "waives" not in finding.what
