@@ -128,3 +128,11 @@ def test_the_checks_excuse_only_the_requested_change(offsets, monkeypatch):
 def test_a_protocol_that_takes_no_request_refuses_it(protocol):
     with pytest.raises(WrongUse, match="crash or isolate the leader instead"):
         cluster(protocol=protocol).change_view()
+
+
+def test_the_kit_refuses_to_tell_a_node_outside_the_validator_set():
+    c = cluster(5)
+    c.fault("remove-validator", node="r1")
+    c.run_until(lambda c: "r1" not in c.members)
+    with pytest.raises(WrongUse, match="r1 is not in the validator set"):
+        c.change_view("r0", "r1")
