@@ -17,7 +17,7 @@ from msgspec import inspect
 
 from chainsim.simulation.draws import ATTEMPT_SHIFT, Identity
 from consensus.accountability.rejections import DAMAGED
-from consensus.messages import Batch, Message
+from consensus.messages import Batch, CertifiedBatch, Message
 from scenarios.faults.primitives import PICKED, Mangle, Priorities
 from scenarios.support.rng import PPM
 
@@ -26,7 +26,7 @@ Arrival = tuple[int, int, Any, Message, "Claims"]
 Chooser = Callable[[int, int, Identity, Message], bool]
 """(number among the matches, time, identity, message) -> whether a fault acts on the message."""
 Selections = dict[tuple[int, int], dict[tuple[str, int], int]]
-"""(sender, receiver) -> (type, sequence number) -> when a fault last acted on such a message."""
+"""(sender, receiver) -> (type, height or 0) -> when a fault last acted on such a message."""
 
 
 class Clogged:
@@ -146,13 +146,13 @@ class Mangler:
         self.chance: Final = chance
         """The probability, in units of ``2**-CHANCE_BITS``."""
         self.seen = 0
-        self.selections: Selections | None = None
-        """None unless a test needs them, because they grow with the chain."""
+        self.selections: Final[Selections] = {}
 
     def note_selected(self, now_us: int, identity: Identity, message: Message) -> None:
         """Note that the fault acts on a message."""
-        if self.selections is not None:
-            self.selections.setdefault(identity[:2], {})[message.TYPE, message.slot()[1]] = now_us
+        # Only these heights matter to a lagging node, and all would grow with the chain.
+        height = message.sequence if isinstance(message, CertifiedBatch) else 0
+        self.selections.setdefault(identity[:2], {})[message.TYPE, height] = now_us
 
     @property
     def counted(self) -> int:

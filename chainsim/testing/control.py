@@ -11,6 +11,7 @@ classes add those for time, faults and messages. A *verb* is a party's action, s
 
 import os
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, overload
 
@@ -57,6 +58,7 @@ from nodes.ledger.transactions import Transaction
 from scenarios.loading.cross_field_rules.sites import via_problems
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
+from scenarios.values.client_ids import party_of
 from scenarios.values.units import show_duration
 from scenarios.verbs.spec import Verb
 from scenarios.verbs.table import VERBS
@@ -356,24 +358,24 @@ class Cluster(TimerOperations):
         as in ``check("safety", "longest outage <= 3s")``. Without names, all checks and the
         scenario's expectations apply.
 
-        To judge liveness or a limit, the cluster first runs on until nothing is outstanding.
+        To judge liveness or a limit, the cluster first runs on until nothing is outstanding. If an
+        opaque protocol's laggard may be waiting for a new block, one transfer is submitted.
         Other names never move the clock. The run can continue afterwards.
         """
         base = self._recording.base
         with as_wrong_use():
             require_known(names, base)
-        operations = self._stepper.history.operation
-        wait = Wait(names, self._simulation, self._recording, operations, self._oversights.required)
-        if claims_progress(names, base.expect):
-            while (until_us := wait.next_stop_us()) is not None:
-                self._run_on(until_us, wait)
+        start_us = self._simulation.world.now_us
+        wait = self._wait_for_progress(names)
+        if wait.probe_clients and self._send_probe(wait.probe_clients):
+            wait = self._wait_for_progress(names)
         has_booted = self._stepper.now_us >= 0
         needs = for_figures(limit.name for limit in limits_among(names, base))
         result = self._judge(needs, is_concluded=has_booted and wait.is_conclusive())
         self._oversights.note_seen(result.checks, names)
         errors = named_complaints(result, base, names) if names else complaints(result, base.expect)
         self.unmet_limits = unmet_limits(result, base, names)
-        waited_us = self._simulation.world.now_us - wait.start_us
+        waited_us = self._simulation.world.now_us - start_us
         if wait.unserved:
             parties = join_with_and(first_few(wait.unserved))
             errors.append(f"liveness: a request of {parties} is still open: {self._stall()}")
@@ -390,6 +392,24 @@ class Cluster(TimerOperations):
         self._require_tested(names, result)
         verdict.warn_of_advice(result, names)
         return self._oversights.watched(result)
+
+    def _wait_for_progress(self, names: Sequence[str]) -> Wait:
+        """Run on for as long as ``check(*names)`` needs to judge its claims of progress."""
+        operations = self._stepper.history.operation
+        wait = Wait(names, self._simulation, self._recording, operations, self._oversights.required)
+        if claims_progress(names, self._recording.base.expect):
+            while (until_us := wait.next_stop_us()) is not None:
+                self._run_on(until_us, wait)
+        return wait
+
+    def _send_probe(self, clients: Sequence[str]) -> bool:
+        """Cause a block with a transfer from one of ``clients``, and return whether that was
+        possible. The recording has the transfer like any other, so a saved run repeats it."""
+        for client in clients:
+            with suppress(WrongUse):  # the party has no cash, or the scenario has ended
+                self.submit(f"probe at {self.now_us} us", client=party_of(client))
+                return True
+        return False
 
     def _run_on(self, until_us: int, wait: Wait) -> None:
         """Run to ``until_us``, or else to the moment at which ``settle`` would return."""

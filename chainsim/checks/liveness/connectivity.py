@@ -215,18 +215,6 @@ class Connectivity:
             lost is not None and types.isdisjoint(lost) for lost in losses
         )
 
-    def withholds(self, one: NodeId, other: NodeId, types: frozenset[str]) -> bool:
-        """Whether a fault drops or holds back all messages of one of these types between two nodes,
-        in either direction."""
-        for link in (one, other), (other, one):
-            # On a link that keeps messages in order, holding back one type impairs all types,
-            # because they wait behind the held message.
-            impairs_all = self._unreliable.get(link, ()) is None
-            for lost, links in self._links.dropped:
-                if link in links and (impairs_all or not lost or not types.isdisjoint(lost)):
-                    return True
-        return False
-
     def best_effort(self) -> Quorum:
         """A stand-in for a live quorum when there is none: the largest connected group of running
         validators, healthy or not, and the validators whose messages reach it."""

@@ -43,6 +43,7 @@ ROUNDS: Final = 4
 decision, and one spare."""
 RETRIES: Final = 3
 """Client retransmissions in the bound: one finds the leader, one the reply, and one is spare."""
+_NO_NEW_BLOCK: Final = "no block was decided once the cluster was stable"
 
 
 class OpaqueLiveness(Liveness):
@@ -120,6 +121,8 @@ class OpaqueLiveness(Liveness):
                 self._excused[node] = self.cluster.top - number, reason
             return None
         start_us = max(since_us, quorum.since_us)
+        if not is_client:
+            start_us = max(start_us, self._announced_us(quorum, number) or 0)
         step_us = self._step_us(quorum.members | {node}, start_us)
         # The request may be queued behind others, so time spent on serving those extends the
         # deadline, up to the time that the largest backlog needs.
@@ -145,13 +148,28 @@ class OpaqueLiveness(Liveness):
         cluster = self.cluster
         if not self.context.honest.issuperset(cluster.connectivity.committee.ids):
             return "a Byzantine validator may withhold decisions"
-        # A new leader, as in Raft, may announce earlier decisions only together with its own first
-        # one. So laggards must catch up only after a block was decided under stable conditions. A
-        # block within the first time-out doesn't count: it may stem from the previous leader.
-        settled_us = quorum.since_us + cluster.bounds.timeout_us
-        if cluster.block_us[cluster.top] <= settled_us:
-            return "no block was decided once the cluster was stable"
+        if self._announced_us(quorum, cluster.top - 1) is None:
+            return _NO_NEW_BLOCK
         return ""
+
+    def _announced_us(self, quorum: Quorum, height: int) -> int | None:
+        """The time from which a laggard at ``height`` must be told of the blocks that it lacks.
+        None if the protocol may still wait for a new block to do that."""
+        # The built-in Raft needs no request: a new leader decides an empty block (its rule 10), and
+        # heartbeats reveal laggards (rule 13). In an undisturbed run, no leader has been lost.
+        if self.context.protocol.family == "raft" or not quorum.since_us:
+            return quorum.since_us
+        # Another protocol's new leader may announce earlier decisions only together with its own
+        # first one. A block within the first time-out may stem from the previous leader.
+        cluster = self.cluster
+        settled_us = quorum.since_us + cluster.bounds.timeout_us
+        times_us = (cluster.block_us.get(block, 0) for block in range(height + 1, cluster.top + 1))
+        return next((at_us for at_us in times_us if at_us > settled_us), None)
+
+    def needs_new_block(self, node: NodeId) -> bool:
+        quorum = self._stability.quorum()
+        is_stable = not self._stability.obstacle(quorum, node)
+        return is_stable and self._lag_excuse(quorum) == _NO_NEW_BLOCK
 
     def is_decided(self, now_us: int) -> bool:
         self._next_due_us = 0  # forces the base class to check all deadlines again

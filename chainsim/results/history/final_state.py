@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.context import LedgerStatus, NodeStatus, RunEnd
 from chainsim.results.history.receipts import receipts_of
+from chainsim.simulation.faults.impairments import withheld_messages
 from chainsim.simulation.world import World
 from consensus.common.waits import Halted, Idle
 from consensus.types import NodeId
@@ -54,6 +55,7 @@ def read(world: World, honest: set[NodeId], left_out: Container[NodeId] = ()) ->
             for host in world.hosts[1:]
             if isinstance(host.node, Client)
         },
+        withheld=withheld_messages(world, world.faults.active),
     )
 
 

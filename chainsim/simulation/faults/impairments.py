@@ -22,7 +22,7 @@ from chainsim.simulation.network.paths import cuts_link
 from chainsim.trace.records import FlappingLinks, Hindered
 from consensus.messages import Message, Reply, Request
 from consensus.types import TWIN
-from scenarios.faults.primitives import Slow, SlowDisk
+from scenarios.faults.primitives import PICKED, Slow, SlowDisk
 from scenarios.support.rng import PPM
 
 _Link = tuple[int, int]
@@ -172,6 +172,34 @@ def _between_originals(
         if not has_twin and affected.issuperset(product(*copies)):
             kept.append(link)
     return tuple(kept)
+
+
+def withheld_messages(
+    world: Cluster, active: Iterable[Window]
+) -> dict[tuple[str, str], dict[tuple[str, int], int]]:
+    """Return what the ``active`` faults have withheld, as ``RunEnd.withheld`` describes it. A rule
+    that lets a repetition through doesn't count."""
+    withheld: dict[tuple[str, str], dict[tuple[str, int], int]] = {}
+    for window in active:
+        for _, rule in window.rules:
+            blocks_link = world.network.ORDERED and rule.holding is not None
+            if rule.mangler is None or not (blocks_link or withholds_always(rule)):
+                continue
+            for (sender, receiver), selected in rule.mangler.selections.items():
+                known = withheld.setdefault((world.hosts[sender].id, world.hosts[receiver].id), {})
+                for kind, at_us in selected.items():
+                    known[kind] = max(at_us, known.get(kind, 0))
+    return withheld
+
+
+def withholds_always(rule: LinkRule) -> bool:
+    """Whether a rule drops, holds or damages all that its filter selects, and not just one message
+    or a random share."""
+    if rule.mangler is None:
+        return False
+    action = rule.mangler.action
+    withholds = action.drop or action.field is not None or rule.holding is not None
+    return withholds and action.ppm == PPM and action.nth in (None, PICKED)
 
 
 def blocks_all_messages(rule: LinkRule) -> bool:

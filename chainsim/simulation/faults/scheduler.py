@@ -107,8 +107,6 @@ class FaultScheduler:
         self.choosers: Mapping[int, Chooser] = {}
         """Fault index -> a test's function that selects the messages that the fault hits. It
         replaces the fault's list of message numbers, ``picks``."""
-        self.keeps_selections = False
-        """Whether each ``mangle`` fault notes the messages on which it acts, for the test kit."""
         self.changes = 0
         """The number of times that a fault has begun or ended so far."""
         self.before_change: Callable[[int], None] | None = None
@@ -370,9 +368,6 @@ class FaultScheduler:
             choose = self.choosers.get(planned.index, lambda number, *_: number in picks)
             planned.picker = Picker(choose)
         window = Window(planned, self._world, now_us)
-        for _, rule in window.rules:
-            if rule.mangler is not None and self.keeps_selections:
-                rule.mangler.selections = {}
         planned.latest = window
         self._windows.append(window)
         self.active.append(window)

@@ -220,7 +220,11 @@ class Readings(GivesHints):
 
     def disk(self, node: str) -> Found:
         """The records that a node would find if it booted after a power cut now: its vote ``log``
-        and its ``blocks``. If it would find no usable disk, ``forgotten`` gives the reason."""
+        and its ``blocks``. If it would find no usable disk, ``forgotten`` gives the reason.
+
+        The log has ``AcceptedRecord``, ``PreparedRecord`` and the other types of
+        ``consensus.records`` or ``consensus.qbft.records``; under Raft, ``Entry`` and
+        ``TermAndVote`` of ``consensus.raft.log``."""
         return self._chain_host(node).disk.peek()
 
     def balance(self, account: str, asset: str = "", *, node: str | None = None) -> int:

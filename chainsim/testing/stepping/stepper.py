@@ -133,7 +133,6 @@ class Stepper:
             self.simulation.world.faults.twins.recorder.subscribe(kind, self._on_record)
         self.simulation.measurement.forks.logs.expect_faults()
         self.simulation.world.faults.choosers = self.choosers
-        self.simulation.world.faults.keeps_selections = True
         self.recording.attach(self.simulation)
         recorder.after_seal = self._after_seal
 

@@ -1,9 +1,12 @@
 """``settle()`` and ``check()`` wait for a lagging node unless a fault really keeps it behind."""
 
 import pytest
+from msgspec.structs import replace
 
+from chainsim.runs.build import build
 from chainsim.testing import NotReached, WrongUse, cluster
 from consensus.pbft.replica import Replica
+from consensus.raft.replica import Replica as Raft
 from tests.properties.pending import failure
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:`drop` can't lose")]
@@ -17,6 +20,38 @@ class NeverHelps(Replica):
     def _route(self, message):
         if message.TYPE != "status":
             super()._route(message)
+
+
+class IgnoresR2(Raft):
+    """Never learns what r2 has stored, and so never sends it more."""
+
+    DECLARATION = Raft.DECLARATION
+
+    def counts_vote(self, vote):
+        return (vote.type, vote.sender) != ("append-reply", "r2")
+
+
+class OwnRaft(Raft):
+    """Stands for an opaque protocol of which the checks know nothing."""
+
+    DECLARATION = replace(Raft.DECLARATION, family="")
+
+
+class OwnIgnoresR2(IgnoresR2):
+    DECLARATION = OwnRaft.DECLARATION
+
+
+class WaitsForNewBlock(OwnRaft):
+    """Helps r2 only once there is a third block."""
+
+    DECLARATION = OwnRaft.DECLARATION
+
+    def counts_vote(self, vote):
+        return self.executed >= 3 or (vote.type, vote.sender) != ("append-reply", "r2")
+
+
+def is_live_in_replay(c):
+    return next(check.ok for check in build(c.scenario).run().checks if check.name == "liveness")
 
 
 def with_laggard(rule, **options):
@@ -41,7 +76,9 @@ HARMLESS_RULES = [
 
 @pytest.mark.parametrize("rule", HARMLESS_RULES)
 def test_a_rule_that_withheld_nothing_needed_excuses_no_laggard(rule):
-    assert failure(with_laggard(rule, protocol=NeverHelps)).startswith("liveness")
+    faulty = with_laggard(rule, protocol=NeverHelps)
+    assert failure(faulty).startswith("liveness")
+    assert not is_live_in_replay(faulty)
     correct = with_laggard(rule)
     assert (failure(correct), correct.heights["r3"]) == ("", 1)
 
@@ -59,6 +96,30 @@ def test_neither_settle_nor_check_waits_for_a_laggard_that_a_rule_denies_help(pr
     c = with_laggard(rule, protocol=protocol, n=n)
     c.settle()
     assert (failure(c), c.heights["r3"]) == ("", 0)
+    c.run_for("30s")
+    assert is_live_in_replay(c)
+
+
+@pytest.mark.parametrize(
+    ("protocol", "has_restart", "requests", "is_live"),
+    [
+        (IgnoresR2, False, 1, False),
+        (IgnoresR2, True, 1, False),
+        (OwnIgnoresR2, False, 1, False),
+        (OwnIgnoresR2, True, 2, False),
+        (WaitsForNewBlock, True, 2, True),
+        (OwnRaft, True, 1, True),
+    ],
+)
+def test_a_laggard_of_an_idle_opaque_protocol_is_judged(protocol, has_restart, requests, is_live):
+    c = cluster(3, protocol=protocol)
+    c.submit("a")
+    c.run_until("final")
+    if has_restart:
+        c.restart("r2", downtime="10ms")
+    assert failure(c).partition(":")[0] == ("" if is_live else "liveness")
+    assert (len(c.final), c.heights["r2"] > 0) == (requests, is_live)
+    assert is_live_in_replay(c) == is_live
 
 
 @pytest.mark.parametrize(
