@@ -10,7 +10,7 @@ from pathlib import Path
 from chainsim.benchmark import runner
 from chainsim.benchmark.measure import BenchRow
 from chainsim.checks.liveness.diagnosis import Failure
-from chainsim.checks.suite import CHECKS, CONTRACTS, ELECTIONS
+from chainsim.checks.suite import CHECKS, CONTRACTS, ELECTIONS, JUSTIFICATIONS
 from chainsim.cli.write_and_run.list import _descriptions_by_heading
 from chainsim.studies.attack.values import Answer
 from chainsim.support.exit_codes import ExitCode
@@ -110,7 +110,7 @@ def shipped_scenarios() -> str:
 def properties() -> str:
     """Tabulates each check with its module docstring as the definition."""
     rows = []
-    for name, check in (CHECKS | ELECTIONS | CONTRACTS).items():
+    for name, check in (CHECKS | ELECTIONS | JUSTIFICATIONS | CONTRACTS).items():
         assert isinstance(check, type)
         definition = sys.modules[check.__module__].__doc__ or ""
         if name in DESCRIBED_ELSEWHERE:

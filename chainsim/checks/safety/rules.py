@@ -1,6 +1,6 @@
 """The base class of the protocol rules that a safety check applies besides its own property.
 
-A check owns such helpers and lets them follow the run's trace. For example, ``RememberedCommits``
+A check owns such helpers and lets them follow the run's trace. For example, ``ValidProposals``
 owns ``Justifications``, whose violations are reported under that check's name.
 """
 

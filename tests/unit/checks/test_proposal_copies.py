@@ -31,7 +31,7 @@ def findings(*justifications):
     batch = Batch(0, (), proposer="v1")
     proposal = signed(Proposal(CHAIN, 0, "v1", 1, 1, batch.digest), STORY.signers["v1"])
     context = STORY.context(protocol=QBFT, honest=frozenset(NAMES) - {"v1"})
-    suite, recorder = CheckSuite(context, ["remembered-commits"]), Recorder()
+    suite, recorder = CheckSuite(context, ["valid-proposals"]), Recorder()
     suite.listen(recorder)
     for changes in justifications:
         recorder.leaves(Sent(10, "v1", NAMES, replace(proposal, batch=batch, changes=changes)))

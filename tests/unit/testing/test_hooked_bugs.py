@@ -207,7 +207,7 @@ TWO_VOTES = "one-signed-digest"
 INTEGRITY = "chain-integrity"
 LIVENESS = "liveness"
 SPECIFICATION = "specification"
-PROPOSALS = "remembered-commits"
+PROPOSALS = "valid-proposals"
 BUGS = [
     # (bug, situation, a check that fails under PBFT, and under QBFT; None if it is no bug there)
     (hooked.AcceptsSecondProposal, partial(attacked_by, ProposesTwice), TWO_VOTES, TWO_VOTES),
