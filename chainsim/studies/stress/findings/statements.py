@@ -41,6 +41,8 @@ class Statement(NamedTuple):
     details: tuple[str, ...] = ()
     """Clauses for a later page of the report, which has room for lists of banks."""
     is_loss: bool = False
+    source: Outage | None = None
+    """The outage in which ``amount`` was measured; None if it belongs to no single one."""
 
     @property
     def label(self) -> str:
@@ -59,7 +61,8 @@ def headline_statements(wording: Wording) -> Iterator[Statement]:
     findings, worst = wording.findings, wording.section.worst
     if worst and findings.ranked_by not in (HELD_UP, "value_failed"):
         heading = f"Worst by {wording.figure_name}"
-        yield Statement(heading, wording.figure(worst), _named(worst), reasons.stop(worst))
+        figure = wording.figure(worst)
+        yield Statement(heading, figure, _named(worst), reasons.stop(worst), source=worst)
     if findings.without_outage:  # the figures of a normal day, which exist if any money moves
         yield _hold_up_statement(wording)
         yield from _institution_statements(wording)
@@ -108,6 +111,7 @@ def _hold_up_statement(wording: Wording) -> Statement:
         reasons.explain_hold_up(finding),
         _wait_clause(wording, finding.outage, held),
         details=tuple(filter(None, _details_of_hold_up(wording, finding))),
+        source=finding.outage,
     )
 
 
@@ -148,7 +152,7 @@ def _institution_statements(wording: Wording) -> Iterator[Statement]:
     finding = wording.section.hold_up
     if finding and finding.outage.is_pair and (single := finding.institution) and single.hold_up:
         amount = wording.amount(single.hold_up.value_held_up)
-        yield Statement("Largest hold-up by one institution", amount, _named(single))
+        yield Statement("Largest hold-up by one institution", amount, _named(single), source=single)
 
 
 def _halts_clause(wording: Wording) -> str:
@@ -235,7 +239,9 @@ def _failure_statement(wording: Wording) -> Statement:
     halt = f"; {reasons.stop(outage)}" if outage.halt_us >= HALT_US else ""
     amount = wording.largest_failure(outage)
     named = _named(outage, halt + _ties(finding.equals, "make as much fail", "makes as much fail"))
-    return Statement(heading, amount, named, summary, remark, tuple(details), is_loss=True)
+    return Statement(
+        heading, amount, named, summary, remark, tuple(details), is_loss=True, source=outage
+    )
 
 
 def _lateness_statements(wording: Wording) -> Iterator[Statement]:
@@ -253,6 +259,7 @@ def _lateness_statements(wording: Wording) -> Iterator[Statement]:
             wording.amount(overrun.value),
             _named(overrun.outage),
             f"it settles up to {hours(overrun.late_us // MINUTE_US)} late",
+            source=overrun.outage,
         )
     end = finding.finish
     time = f"{end:%H:%M}"
@@ -265,4 +272,5 @@ def _lateness_statements(wording: Wording) -> Iterator[Statement]:
         if not scope.starts_tried:  # a search would have tried the last possible start
             advice = "a later start could finish later still"
     length = hours(finding.late_us // MINUTE_US)
-    yield Statement(heading, f"{length} late", _named(finding.outage), summary, advice)
+    named = _named(finding.outage)
+    yield Statement(heading, f"{length} late", named, summary, advice, source=finding.outage)

@@ -56,6 +56,8 @@ class Case(NamedTuple):
     outage: Outage
     row: RunRow
     story: StoredStory
+    headlines: list[Statement]
+    """The findings of the first sheets that this run gave."""
 
 
 def stress_page(
@@ -83,7 +85,7 @@ def stress_page(
         design=Design(analysis.scenario, ranking.settings),
         sentences=sentences,
         basis=method.main_assumptions(analysis),
-        cases=list(_cases(analysis)),
+        cases=list(_cases(analysis, sheets)),
         recoveries=_recoveries(analysis.rows),
         time_to_recover=_describe_recovery_times,
         assumptions=list(method.assumptions(ranking, analysis.scenarios)),
@@ -116,7 +118,7 @@ def _sheet(analysis: Analysis, wording: Wording) -> Sheet:
     return Sheet(wording, list(headline_statements(wording)), curve, grid)
 
 
-def _cases(analysis: Analysis) -> Iterator[Case]:
+def _cases(analysis: Analysis, sheets: Sequence[Sheet]) -> Iterator[Case]:
     """Yield the runs to describe in detail: those that the findings cite, and the one in which the
     ledger stopped for longest. Each is yielded once."""
     outages = []
@@ -128,10 +130,14 @@ def _cases(analysis: Analysis) -> Iterator[Case]:
     if full:
         # If halts are equal to the minute, ``max`` takes the first: a run that is already listed.
         rows.append(max([*rows, *full], key=lambda row: round(row.halt_us / MINUTE_US)))
+    statements = [statement for sheet in sheets for statement in sheet.statements]
     # The dictionary removes duplicates.
     for row in {(row.point, row.seed): row for row in rows}.values():
         if story := row.money.story:
-            yield Case(analysis.outage(row, ""), row, story)
+            headlines = [
+                each for each in statements if each.source and analysis.row(each.source) is row
+            ]
+            yield Case(analysis.outage(row, ""), row, story, headlines)
 
 
 def _recoveries(rows: Sequence[RunRow]) -> list[Recovery]:

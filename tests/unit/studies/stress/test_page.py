@@ -56,6 +56,13 @@ def text_of(ranking):
     return " ".join(unescape(re.sub("<[^>]*>", " ", body)).split())
 
 
+def test_the_section_of_an_outage_repeats_its_headline_figures(rows):
+    first_sheet, _, details = text_of(ranked(rows)).partition("Details before the change")
+    for heading in ("Largest hold-up", "Worst by failed and late value"):
+        assert f"{heading} 13,700.00 EUR" in first_sheet
+        assert details.count(f"{heading}: 13,700.00 EUR") == 1
+
+
 def test_page_has_the_remedy_the_findings_the_details_and_the_method_in_this_order(rows):
     text = text_of(ranked(rows))
     for part in (
