@@ -193,9 +193,10 @@ def test_the_page_fits_the_window_and_shows_all_figures(visit: Visit) -> None:
 
 
 @pytest.mark.parametrize("visit", [(390, 800)], ids=["phone"], indirect=True)
-def test_on_a_phone_the_outcome_precedes_the_list_of_sections(visit: Visit) -> None:
-    story, sections = (visit.page.locator(it).bounding_box() for it in ("#answer .story", "nav"))
-    assert story["y"] < 300 < sections["y"]
+def test_on_a_phone_the_outcome_comes_first_and_the_menu_stays_in_view(visit: Visit) -> None:
+    assert visit.page.locator("#answer .story").bounding_box()["y"] < 300
+    visit.page.evaluate("scrollTo(0, 3000)")
+    assert 0 <= visit.page.locator("nav > button").bounding_box()["y"] < 50
     assert visit.page.evaluate("document.documentElement.scrollWidth - innerWidth") <= 0
 
 
@@ -215,7 +216,8 @@ def test_axes_and_message_panel_show_calendar_times_that_skip_market_holidays(
     labels = visit.page.evaluate(
         f"{NAMED}('waits').below[0].formatter.doFormat([85800, 86400, 87300, 87310.5], {{}})"
     )
-    assert labels == ["23:50\n2027-03-26", "00:00\n2027-03-29", "00:15", "00:15:10.5"]
+    monday = [f"{time}\n2027-03-29" for time in ("00:00", "00:15", "00:15:10.5")]
+    assert labels == ["23:50\n2027-03-26", *monday]
     visit.page.click("#engineers summary")
     visit.page.click("button[data-step='1']")
     visit.page.wait_for_selector("#message-text dl")

@@ -64,7 +64,6 @@ class Visit:
         page.set_default_timeout(TIMEOUT_MS)
         page.goto(url)
         page.wait_for_selector("body[data-ready=true]")
-        page.add_style_tag(content="html { scroll-behavior: auto !important }")
 
     def _console(self, message: Any) -> None:
         driver = "GL Driver Message" in message.text  # a slow machine's, drawing without a GPU

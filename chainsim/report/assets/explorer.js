@@ -1,13 +1,17 @@
 "use strict";
+const reportData = JSON.parse(document.getElementById("report-data").textContent);
+
 // Decodes an element's gzipped JSON in base64. page.js uses it too.
 function unpackedJson(id) {
   const bytes = Uint8Array.from(atob(document.getElementById(id).textContent), (c) => c.charCodeAt(0));
   return new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).json();
 }
 
+const isExplorerAddress = (hash) => /^#(show|search)=/.test(hash);
+
 // Lays out and searches the pages of explorer.py. Their texts are only ever added as text nodes.
 // The address holds what is open, so that the browser's history and bookmarks work.
-(async () => {
+const explorerDrawn = (async () => {
   const target = document.getElementById("explorer-screen");
   if (!target) return;
   const MAX_MATCHES = 100;
@@ -48,7 +52,12 @@ function unpackedJson(id) {
     const height = Number(/^block (\d+)$/.exec(page.names[0])?.[1]);
     const neighbours = [["← previous block", `block ${height - 1}`], ["next block →", `block ${height + 1}`]]
       .filter(([, name]) => known.has(name));
-    if (neighbours.length) target.append(element("p", {className: "neighbours"}, ...neighbours.map(link)));
+    const links = neighbours.map(link);
+    if (height in reportData.blocks) {
+      links.push(element("a", {href: "#space-time"}, "its messages"));
+      links.at(-1).dataset.block = height;
+    }
+    if (links.length) target.append(element("p", {className: "neighbours"}, ...links));
     for (const [title, rows, columns, omitted] of page.sections) {
       if (title) target.append(element("h4", {}, title));
       target.append(table(rows, columns));
@@ -105,15 +114,26 @@ function unpackedJson(id) {
     }));
   }
 
-  function follow() {
-    const address = new URLSearchParams(location.hash.slice(1));
-    const name = address.get("show"), query = address.get("search");
+  let open = null;  // the address of the screen that is drawn
+
+  function drawAddress(address) {
+    const fields = new URLSearchParams(address.slice(1));
+    const name = fields.get("show"), query = fields.get("search");
     input.value = query ?? "";
     if (name) draw(name, pages.filter((page) => page.names.includes(name)));
     else if (query) search(query);
-    else return drawPage(pages[0]);
-    explorer.scrollIntoView({behavior: "instant"});
-    if (name) target.focus({preventScroll: true});  // the link that had the focus is gone
+    else drawPage(pages[0]);
+    stackWideTables(target);
+    open = address;
+  }
+
+  // A link to another section leaves the explorer as it is: a screen of another height would move
+  // that section away. The history's entry remembers the screen, for going back and for reloading.
+  function follow() {
+    const address = isExplorerAddress(location.hash) ? location.hash : history.state?.open ?? open ?? "";
+    history.replaceState({open: address}, "");
+    if (address !== open) drawAddress(address);
+    if (location.hash.startsWith("#show=")) target.focus({preventScroll: true});  // the link that had the focus is gone
   }
 
   const lists = pages.filter((page) => page === pages[0] || page.names[0].startsWith("list "));

@@ -1,7 +1,6 @@
 "use strict";
 (() => {
-  const read = (id) => JSON.parse(document.getElementById(id).textContent);
-  const data = read("report-data");
+  const data = reportData;
   const $ = (selector) => document.querySelector(selector);
   const $$ = (selector) => [...document.querySelectorAll(selector)];
   let bokeh = null;   // the document of the figures
@@ -33,7 +32,9 @@
     const shift = opening < (ticks[1] - ticks[0]) / 100 ? opening : 0;
     const [date, at] = moment(ticks[index] + shift);
     const short = at.replace(/\.?0*( s)?$/, "$1").replace(/^(\d+:\d+):00$/, "$1");
-    return date && (index === 0 || moment(ticks[index - 1] + shift)[0] !== date) ? `${short}\n${date}` : short;
+    // A narrow axis drops labels, though never the first. So if the date changes, each label has it.
+    const isOneDay = moment(ticks[0] + shift)[0] === moment(ticks.at(-1) + shift)[0];
+    return date && (index === 0 || !isOneDay) ? `${short}\n${date}` : short;
   }
   window.runClock = {exact: time, tick};
 
@@ -81,10 +82,15 @@
       if (what === "lost" && crosses) crosses.visible = visible;
     }
     for (const type of data.signed) named(`signed/${type}`).visible = types.has(type);
-    // Lanes below the last one that is ticked need no room.
-    const wanted = end === "both" ? data.lanes.filter((_, node) => has[node]) : data.lanes;
-    named("messages").y_range.start = Math.max(1, ...wanted) + 1;
+    showLanes();
     $("#shown").textContent = `${count.toLocaleString("en")} messages pass the filter`;
+  }
+
+  // Lanes below the last one that is ticked need no room.
+  function showLanes() {
+    const nodes = ticked("node"), needsBothEnds = $("#filters [name=end]").value === "both";
+    const wanted = data.lanes.filter((_, node) => !needsBothEnds || nodes.has(String(node)));
+    named("messages").y_range.setv({start: Math.max(1, ...wanted) + 1, end: -1});
   }
 
   // Time
@@ -102,7 +108,16 @@
     if (how === "back") show(start - width * 0.7, end - width * 0.7);
     if (how === "on") show(start + width * 0.7, end + width * 0.7);
     if (how === "all") show(0, data.span);
-    if (how === "first") show(...data.window);
+    if (how === "first") {
+      show(...data.window);
+      showLanes();
+    }
+  }
+
+  function showBlock(height) {
+    const [start, end] = data.blocks[height], margin = (end - start) / 10;
+    show(start - margin, end + margin);
+    showLanes();
   }
 
   // One message
@@ -112,11 +127,23 @@
     list.append(Object.assign(document.createElement("dd"), {textContent: text}));
   }
 
+  function ends(name, index) {
+    const columns = named(name).data_source.data;
+    return [data.nodes[nodeAt.get(columns.y0[index])], data.nodes[receiver(name, columns, index)]];
+  }
+
+  // The tooltip of a message, for spacetime.py.
+  window.describeMessage = (name, index) => {
+    const [what, type] = name.split("/"), [from, to] = ends(name, index);
+    const sent = time(named(name).data_source.data.t0[index]);
+    return `${type} from ${from} to ${to}, sent at ${sent}${what === "lost" ? ", lost" : ""}`;
+  };
+
   async function showMessage(name, index, others) {
     const [what, type] = name.split("/");
     const columns = named(name).data_source.data;
     const content = (await unpacked())[columns.content[index]];
-    const from = data.nodes[nodeAt.get(columns.y0[index])], to = data.nodes[receiver(name, columns, index)];
+    const [from, to] = ends(name, index);
     const sent = columns.t0[index], ended = columns.t1[index];
     const list = document.createElement("dl");
     row(list, "from", from);
@@ -190,25 +217,37 @@
     showMessage(name, index, hits.length - 1);
   }
 
-  // The engineers' sections unfold when a link or a button leads into them.
+  // Links
 
+  // Scrolls to the section of an address. The engineers' sections unfold first.
   function reveal(hash) {
-    const target = document.getElementById(hash.slice(1));
-    if (!target?.closest("#technical")) return;
-    $("#engineers").open = true;
-    target.scrollIntoView();
+    const target = isExplorerAddress(hash) ? $("#explorer") : document.getElementById(hash.slice(1));
+    if (target?.closest("#technical")) $("#engineers").open = true;
+    target?.scrollIntoView();
   }
-  for (const link of $$("nav a")) link.addEventListener("click", () => reveal(link.hash));
-  addEventListener("hashchange", () => reveal(location.hash));
+
+  document.addEventListener("click", (event) => {
+    const link = event.target.closest("a[href^='#']");
+    if (!link) return;
+    $("#menu").togglePopover(false);
+    if (link.dataset.block && range) showBlock(link.dataset.block);
+    if (link.hash === location.hash) reveal(link.hash);  // no "hashchange" follows
+  });
 
   // Start
 
   let all = [];  // the renderers of messages
   async function start() {
+    fitPage();
+    // The explorer and the charts push down all that follows them. So the page is ready, and
+    // scrolls to its address, only when both have their size.
+    await explorerDrawn;
+    addEventListener("hashchange", () => reveal(location.hash));
     const items = [{docid: "report", roots: data.places, root_ids: Object.keys(data.places)}];
-    await Bokeh.embed.embed_items({report: read("bokeh-document")}, items);
+    await Bokeh.embed.embed_items({report: JSON.parse($("#bokeh-document").textContent)}, items);
     bokeh = Bokeh.documents[0];
-    if (innerWidth < 640) for (const model of bokeh.all_models) if (model.type === "Legend") model.ncols = 2;
+    if (!bokeh.is_idle) await new Promise((resolve) => bokeh.idle.connect(resolve));
+    for (const model of bokeh.all_models) if (model.type === "Figure") fitChart(model);
     all = Object.keys(data.underway).map(named);
     range = named("messages").x_range;
     let pending = 0;
@@ -218,11 +257,6 @@
         clearTimeout(pending);  // one click changes the selection of several sources
         pending = setTimeout(clicked, 0);
       });
-    // Figures can't be redrawn in time for printing, so scale them to the page's width.
-    addEventListener("beforeprint", () => {
-      const width = Math.max(...$$(".drawing").map((drawing) => drawing.offsetWidth));
-      document.documentElement.style.setProperty("--paper", 690 / width);
-    });
     $("#filters").addEventListener("change", filter);
     document.addEventListener("click", (event) => {
       const button = event.target.closest("button");

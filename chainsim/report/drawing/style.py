@@ -17,6 +17,7 @@ from bokeh.models import (
     CustomJSTickFormatter,
     FixedTicker,
     HoverTool,
+    NoOverlap,
     Range1d,
 )
 from bokeh.plotting import figure
@@ -62,7 +63,17 @@ STATES: Final[dict[State, str]] = {
 """The colour of each state of the network's service."""
 FAULT: Final = {"fill_color": RED, "fill_alpha": 0.05, "hatch_pattern": "/", "hatch_color": RED}
 
+HOVER: Final[dict[str, Any]] = {"point_policy": "follow_mouse", "visible": False}
+"""The options of every tooltip. It needs no button in the toolbar, which is short of room."""
+
 FONT: Final = "system-ui, sans-serif"
+
+WRAPPING_LEGEND: Final = """
+.bk-grid { display: flex !important; flex-wrap: wrap; gap: 0 14px !important; }
+.bk-grid { width: max-content; max-width: var(--frame-width); }
+.bk-label { white-space: normal !important; }
+"""
+"""The style sheet that wraps a legend to the frame's width, which ``layout.js`` sets."""
 
 MAX_BOXES: Final = 3_000
 """Limit on boxes of one kind per figure, so that flapping faults can't bloat the page."""
@@ -119,6 +130,9 @@ def empty_plot(height: int, label: str, **options: Any) -> Any:
     drawn.toolbar.logo = None
     drawn.outline_line_color = None
     drawn.grid.grid_line_color = GRID
+    # An axis leaves out the labels for which a narrow window has no room.
+    drawn.xaxis.major_label_policy = NoOverlap(min_distance=10)
+    drawn.yaxis.major_label_policy = NoOverlap(min_distance=0)
     for axis in drawn.axis:
         if isinstance(axis.formatter, BasicTickFormatter):
             axis.formatter.use_scientific = False
@@ -173,9 +187,8 @@ def place_legend(drawn: Any) -> None:
     legends.label_text_font_size = "12px"
     legends.label_text_color = INK
     legends.padding = 0
-    legends.spacing = 14
     legends.margin = 2
-    legends.ncols = 8
+    legends.stylesheets = [WRAPPING_LEGEND]
     drawn.add_layout(legends[0], "above")
 
 
@@ -192,11 +205,17 @@ def table(names: tuple[str, ...], rows: Sequence[tuple[Any, ...]]) -> ColumnData
     return ColumnDataSource({name: [row[n] for row in rows] for n, name in enumerate(names)})
 
 
-def text(drawn: Any, x: Any, y: Any, size: int, **options: Any) -> None:
-    """Draws text labels to the right of points, ``size`` pixels high."""
-    options = {"text_color": INK, "text_baseline": "middle", "x_offset": 4, **options}
+def labels(drawn: Any, rows: Sequence[tuple[Any, Any, str]], size: int, **options: Any) -> None:
+    """Draws a label, ``size`` pixels high, to the right of each point in ``rows`` of (x, y, text).
+
+    Only the browser knows how much room there is. So ``layout.js`` rewrites the columns ``shown``
+    (the text, or nothing) and ``shift`` (in pixels), such that no label is cut or covers another.
+    """
+    source = table(("x", "y", "label", "shown", "shift"), [(*row, row[2], 4) for row in rows])
+    options = {"text_color": INK, "text_baseline": "middle", **options}
     # Without ``value``, Bokeh would take the font's name for the name of a data column.
-    drawn.text(x, y, text_font=value(FONT), text_font_size=f"{size}px", **options)
+    font = {"text_font": value(FONT), "text_font_size": f"{size}px"}
+    drawn.text("x", "y", "shown", x_offset="shift", source=source, name="labels", **font, **options)
 
 
 def steps(drawn: Any, x: Any, y: Any, label: str, colour: str, dash: str, **options: Any) -> None:
@@ -217,7 +236,7 @@ def add_tooltips(
 ) -> None:
     """Adds tooltips to the given renderers; ``times`` maps labels to fields with points in time."""
     tooltips = tooltips + [(label, f"{field}{{custom}}") for label, field in times.items()]
-    tool = HoverTool(renderers=renderers, tooltips=tooltips, point_policy="follow_mouse")
+    tool = HoverTool(renderers=renderers, tooltips=tooltips, **HOVER)
     time = CustomJSHover(code="return runClock.exact(value)")
     tool.formatters = dict.fromkeys(times.values(), time)
     drawn.add_tools(tool)

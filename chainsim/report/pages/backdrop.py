@@ -76,18 +76,9 @@ def faults(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
     boxes = style.longest(boxes)
     look = {"hatch_alpha": 0.16, "hatch_scale": 14, "line_color": style.RED, "line_alpha": 0.5}
     _draw_boxes(main, "faults", boxes, "fault", **style.FAULT, **look)
-    style.text(
-        main,
-        "left",
-        "top",
-        11,
-        text="text",
-        source=style.table(COLUMNS, boxes),
-        text_color=style.RED,
-        text_baseline="top",
-        y_offset=2,
-        level="annotation",
-    )
+    names = [(left, top, text) for text, left, _, top, _ in boxes]
+    place = {"text_baseline": "top", "y_offset": 2, "level": "annotation"}
+    style.labels(main, names, 11, text_color=style.RED, **place)
 
 
 def hatch_faults(drawn: Any, observed: Observed, top: float, **options: Any) -> list[Box]:

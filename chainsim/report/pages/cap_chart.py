@@ -36,11 +36,11 @@ def plot_cap_use(use: CapUse, daily_value_cents: Sequence[int]) -> Any:
     top = max([100, *values])
     edges = [_ms(peak.first_date) + day * DAY_MS for day in range(days + 1)]
     drawn = style.empty_plot(
-        300,
+        340,
         "% of the cap",
         x_axis_type="datetime",
         x_range=Range1d(edges[0], edges[-1], bounds="auto", min_interval=DAY_MS),
-        y_range=(0, 1.12 * top),
+        y_range=(0, 1.15 * top),
         name="cap",
     )
     drawn.xaxis.formatter = DatetimeTickFormatter(days="%Y-%m-%d", months="%Y-%m")
@@ -60,7 +60,7 @@ def plot_cap_use(use: CapUse, daily_value_cents: Sequence[int]) -> Any:
         source = style.table(("left", "right", "bottom", "top", "text"), boxes)
         look = {"fill_color": colour, "fill_alpha": 0.45, "line_color": None, "hatch_alpha": 0.3}
         layers.append(drawn.quad(source=source, hatch_pattern=hatch, legend_label=name, **look))
-    drawn.add_tools(HoverTool(renderers=layers, tooltips="@text", point_policy="follow_mouse"))
+    drawn.add_tools(HoverTool(renderers=layers, tooltips="@text", **style.HOVER))
     peaks = [100 * ppm / PPM for ppm in peak.daily_ppm]
     label = "day's peak at issue prices"
     style.steps(drawn, edges, [*peaks, peaks[-1]], label, style.INK, "solid", name="peaks")
@@ -72,12 +72,12 @@ def plot_cap_use(use: CapUse, daily_value_cents: Sequence[int]) -> Any:
     ends = [edges[0], edges[-1]]
     drawn.line(ends, [100, 100], line_color=style.RED, line_dash="dashed", line_width=2)
     cap = f"cap: {spoken(use.cap_cents, peak.used.asset)}"
-    style.text(drawn, ends[:1], [100 + 0.06 * top], 12, text=[cap], text_color=style.RED)
-    drawn.scatter([_ms(peak.date) + DAY_MS // 2], [max(peaks)], size=8, color=style.INK)
+    style.labels(drawn, [(ends[0], 100, cap)], 12, text_color=style.RED, y_offset=-9)
     label = f"peak: {percent_up(peak.used.minor, use.cap_cents)} at issue prices"
     if values:
         label += f", {percent_up(max(daily_value_cents), use.cap_cents)} at market prices"
-    style.text(drawn, ends[1:], [1.06 * top], 12, text=[label], text_align="right", x_offset=-4)
+    noon = _ms(peak.date) + DAY_MS // 2
+    drawn.scatter([noon], [max(peaks)], size=8, color=style.INK, legend_label=label)
     style.place_legend(drawn)
     return drawn
 

@@ -58,7 +58,7 @@ def waits(observed: Observed) -> Any:
         rows = [*requests.rows[:: -(-len(rows) * 4 // (MAX_DOTS * 3))], *rows[-MAX_DOTS // 4 :]]
     unit, unit_us = style.time_unit(longest_us)
     top = 1.4 * longest_us / unit_us  # with room for the faults' names
-    drawn = style.timed(230, f"wait ({unit})", summary, y_range=(-top / 30, top), name="waits")
+    drawn = style.timed(260, f"wait ({unit})", summary, y_range=(-top / 30, top), name="waits")
     impaired, _ = summary.service.longest_impaired(style.MAX_BOXES)
     # The time in which the network first starts up is not shaded as an outage.
     start_up = [
@@ -86,12 +86,8 @@ def waits(observed: Observed) -> Any:
     if times := [seconds(us) for span in impaired for us in (span.from_us, span.until_us)]:
         times += [time for box in faults for time in box[1:3]] + changes
         _zoom_time_axis(drawn, times + [seconds(row.due_us) for row in rows[-1:]])
-    for number, (text, left, right, _, _) in enumerate(faults[:MAX_LABELS]):
-        # A fault in the right half is labelled leftwards from its end, to stay inside the chart.
-        is_late = left + right > drawn.x_range.start + drawn.x_range.end
-        side = {"text_align": "right", "x_offset": -4} if is_late else {}
-        x, y = right if is_late else left, top * (0.95 - 0.085 * number)
-        style.text(drawn, [x], [y], 12, text=[text], **side)
+    for line, (text, left, *_) in enumerate(faults[:MAX_LABELS]):
+        style.labels(drawn, [(left, top, text)], 12, text_baseline="top", y_offset=2 + 14 * line)
     answered, refused, unanswered = MARKERS
     dots = defaultdict(list)
     for row in rows:
@@ -120,7 +116,7 @@ def _zoom_time_axis(drawn: Any, times: list[float]) -> None:
 
 def heights(observed: Observed) -> Any:
     """Plots each validator's executed height over time, above a chart of its views."""
-    drawn = style.timed(240, "height", observed.summary, name="heights")
+    drawn = style.timed(260, "height", observed.summary, name="heights")
     if len(observed.validators) <= MAX_CURVES:
         colours, dashes = cycle(style.SERIES), cycle(style.DASHES)
         for node, points in observed.timeline.heights.items():
@@ -195,7 +191,7 @@ def _views(observed: Observed, x_range: Range1d) -> Any:
         hatch_alpha=0.6,
         line_color="white",
     )
-    style.text(drawn, "left", "y", 11, text="view", source=source)
+    style.labels(drawn, [(left, y, view) for y, left, _, _, view, *_ in rows], 11)
     style.label_node_rows(drawn, nodes)
     style.add_tooltips(drawn, [bars], [("", "@text")], since="@left")
     return drawn
@@ -224,13 +220,15 @@ def plot_finality(observed: Observed) -> Any:
     )
     style.add_tooltips(drawn, [quads], [("requests", "@top"), ("ms", "@left{0.0} to @right{0.0}")])
     drawn.y_range.start = 0
-    for name, value, dash in (("p50", figures.p50, "solid"), ("p99", figures.p99, "dashed")):
+    for name, value, dash, drop in (
+        ("p50", figures.p50, "solid", 0),
+        ("p99", figures.p99, "dashed", 14),  # a line lower, since the two may be equal
+    ):
         x, colour = value / 1000, style.VERMILION
         line = Span(location=x, dimension="height", line_color=colour, line_dash=dash, line_width=2)
         drawn.add_layout(line)
-        style.text(
-            drawn, [x], [counts.max()], 12, text=[name], text_color=colour, text_baseline="top"
-        )
+        place = {"text_baseline": "top", "y_offset": drop}
+        style.labels(drawn, [(x, int(counts.max()), name)], 12, text_color=colour, **place)
     return drawn
 
 

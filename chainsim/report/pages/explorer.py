@@ -7,7 +7,7 @@ such as ``pays bank-b``.
 
 The explorer adds at most 1 MB to the report. Each kind of screen has a share of that size, which is
 filled with the most interesting screens first; a note says what is left out. The explorer verifies
-nothing, and doesn't appear in a printout.
+nothing. Of its screens, a printout has only the tokens' largest holders.
 """
 
 import zlib
@@ -21,7 +21,7 @@ import msgspec
 
 from chainsim.chain.browse import values
 from chainsim.chain.browse.entries import UNSETTLED
-from chainsim.chain.browse.layout import Link, Screen
+from chainsim.chain.browse.layout import Link, Screen, Section
 from chainsim.chain.browse.reader import Chain
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.wording import entry_link, link
@@ -95,7 +95,7 @@ class Explorer:
         blocks += [link(block.height, "block") for block in self._chain.blocks]
         blocks.sort(key=lambda cell: cell.target not in suggested)
         self._add_transactions(featured, self._add_named("blocks", blocks))
-        self._add_named("assets", assets)
+        self._assets: Final = self._add_named("assets", assets)
 
         # The accounts with the most links to them go first.
         mentions = Counter(cell.target for page in self.pages for cell in links(page.screen))
@@ -111,6 +111,16 @@ class Explorer:
             f"To stay small, this page has only {join_with_and(self._cut)}. The refused, the "
             "unsettled and the slowest transactions were chosen first."
         )
+
+    def holder_tables(self, limit: int) -> list[Section]:
+        """For each embedded token that anyone holds, a table of its ``limit`` largest holders."""
+        tables = []
+        for asset in self._assets:
+            assert isinstance(asset, values.Asset)
+            if asset.holders and "instrument" in asset.terms:
+                holders = asset.screen(limit).sections[-1]
+                tables.append(holders._replace(title=f"{asset.id}: {holders.title}"))
+        return tables
 
     def _add_pages[S: values.Shown](
         self, kind: str, names: list[Link], contents: Iterable[S]

@@ -58,7 +58,7 @@ class LedgerMeasures(msgspec.Struct, frozen=True):
     warnings: Sequence[Section] = ()
     """The tables of trading halts, and of shortfalls in the assets that back a series."""
     cap_use: CapUse | None = None
-    """The use of the cap by day; None if nothing ever counted towards a cap."""
+    """The use of the cap by day; None if nothing counted towards a cap, or in a run of one day."""
     daily_value_cents: Sequence[int] = ()
     """The highest market value of each of those days; empty if the prices are unknown."""
     prices: Sequence[Section] = ()
@@ -93,7 +93,8 @@ def read_ledger_measures(
     cap_use, values = None, by_day.market_value if by_day else None
     if by_day and programme and programme.cap_peak and programme.cap_peak.used.minor:
         # The report plots the days, so its tables need no chart made of characters.
-        cap_use = by_day.cap_use
+        if len(programme.cap_peak.daily_ppm) > 1:
+            cap_use = by_day.cap_use
         programme = replace(programme, cap_peak=replace(programme.cap_peak, daily_ppm=()))
     series_ids = {token.id for token in programme.tokens} if programme else set()
     totals: dict[str, tuple[int, set[str]]] = {}

@@ -54,12 +54,12 @@ def traffic(observed: Observed) -> Any:
         60 + 26 * len(kinds), "", y_range=kinds[::-1], tools="", x_axis_label="messages sent"
     )
     drawn.toolbar_location = None
-    rows = [(kind, by_type[kind], f"{by_type[kind]:,}", strokes.of(kind).colour) for kind in kinds]
-    source = style.table(("type", "sent", "text", "colour"), rows)
+    rows = [(kind, by_type[kind], strokes.of(kind).colour) for kind in kinds]
+    source = style.table(("type", "sent", "colour"), rows)
     drawn.hbar(
-        y="type", right="sent", height=0.7, source=source, color="colour", alpha=0.75, name="bars"
+        y="type", right="sent", height=0.7, source=source, color="colour", alpha=0.5, name="bars"
     )
-    style.text(drawn, "sent", "type", 12, text="text", source=source, x_offset=5)
+    style.labels(drawn, [(by_type[kind], kind, f"{by_type[kind]:,}") for kind in kinds], 12)
     drawn.x_range = Range1d(0, max(by_type.values()) * 1.12)
     drawn.xaxis.formatter.use_scientific = False
     drawn.ygrid.grid_line_color = None

@@ -36,7 +36,7 @@ from chainsim.report.pages import charts, ledger, load_charts, spacetime, tables
 from chainsim.report.pages.backdrop import lanes_of
 from chainsim.report.pages.cap_chart import plot_cap_use
 from chainsim.report.pages.contract_charts import plot_contract_figures
-from chainsim.report.pages.explorer import explorer_of
+from chainsim.report.pages.explorer import Explorer, explorer_of
 from chainsim.report.pages.money import money_table
 from chainsim.report.replay.observed import Observed
 from chainsim.report.wording.names import Names
@@ -47,7 +47,8 @@ from chainsim.report.wording.settlements.parties import party_tables
 from chainsim.report.wording.story.facts import Story
 from chainsim.report.wording.summary import money_tables, network_tables
 from chainsim.report.wording.summary.check_tables import check_table, expectation_table
-from chainsim.report.wording.summary.lanes import Lane, Timeline
+from chainsim.report.wording.summary.halt_lanes import halt_lanes
+from chainsim.report.wording.summary.lanes import Lane, Timeline, timeline_of
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.report.wording.summary.stage_table import stage_tables
 from chainsim.results.figures.measures import REASONS
@@ -84,12 +85,15 @@ STRIP_CELLS: Final = 600
 """The resolution of the service timeline; each cell shows its worst state."""
 
 MAX_LANES: Final = 12
-"""Limit on the faults that have their own *lane*: a bar that shows when the fault was active."""
+"""Limit on the faults, and on the halted series, that have a *lane*: a bar that shows when."""
 LANE_CELLS: Final = 200
 """The resolution of a lane."""
 
 MAX_ROWS: Final = 200
 """Limit on the rows of a list of settlements, parties or periods."""
+
+PRINTED_HOLDERS: Final = 20
+"""Limit on the holders of each token in a printout."""
 
 MAX_DAYS: Final = 5_000
 """Limit on the days that get dates on a chart's axis, if a simulated day is under 24 hours."""
@@ -132,6 +136,9 @@ def page(observed: Observed) -> str:
     document, places = _serialise_figures(drawn)
     contents, omissions = _packed_message_contents(observed)
     overview = overview_of(summary, observed.scenario, observed.names)
+    halts = halt_lanes(summary)[:MAX_LANES]
+    timeline = timeline_of(summary, overview.story.recovery, observed.scenario, halts)
+    explorer = _explorer(observed)
     moments, left_out = tables.notable_event_rows(observed)
     return (
         environment()
@@ -144,7 +151,8 @@ def page(observed: Observed) -> str:
             tones=TONES,
             overview=overview,
             integrity=sentences(_integrity_clauses(summary, overview.story, observed.names)),
-            lanes=_lanes(summary, overview.timeline),
+            timeline=timeline,
+            lanes=_lanes(summary, timeline),
             objectives=money_tables.objective_table(summary, overview.story.recovery),
             parties=list(party_tables(summary.money, observed.names)),
             business_events=money_tables.event_table(summary, observed.names),
@@ -188,7 +196,9 @@ def page(observed: Observed) -> str:
             grouped=grouped,
             figure_names=tables.bid_column_headings,
             ledger=measures,
-            explorer=_explorer_data(observed),
+            explorer=explorer,
+            explorer_pages=_gzip_base64_json(explorer.pages) if explorer else "",
+            holders=explorer.holder_tables(PRINTED_HOLDERS) if explorer else (),
             evidence=_evidence(observed),
             scenario=scenario[:SCENARIO_BYTES],
             scenario_cut=len(scenario) > SCENARIO_BYTES,
@@ -202,7 +212,7 @@ def page(observed: Observed) -> str:
             data=script_safe_json(_data(observed, places, diagram.window)),
             contents=contents,
             style=Markup(asset("page.css")),
-            script=Markup(asset("explorer.js") + asset("page.js")),
+            script=Markup("".join(map(asset, ("explorer.js", "layout.js", "page.js")))),
         )
     )
 
@@ -216,13 +226,12 @@ def _integrity_clauses(summary: RunSummary, story: Story, names: Names) -> Itera
         yield holdings(summary)
 
 
-def _explorer_data(observed: Observed) -> dict[str, str]:
-    """Returns the explorer's compressed pages, and a note to show with them or in their place."""
+def _explorer(observed: Observed) -> Explorer | None:
+    """Returns the run's explorer; None if its folder has no readable chain."""
     try:
-        explorer = explorer_of(observed.folder, observed.summary, observed.scenario)
+        return explorer_of(observed.folder, observed.summary, observed.scenario)
     except Refused:
-        return {"pages": "", "note": "The run's folder contains no readable chain."}
-    return {"pages": _gzip_base64_json(explorer.pages), "note": explorer.note}
+        return None
 
 
 def _availability_segments(service: Service) -> list[tuple[State | None, int]]:
@@ -329,6 +338,7 @@ def _data(observed: Observed, places: dict[str, str], window: tuple[float, float
         "places": places,
         "words": {word: observed.protocol.say(word) for word in ("view", "sequence")},
         "window": window,
+        "blocks": spacetime.block_windows(observed),
         "signed": [] if observed.recording is None else list(observed.recording.marks()),
         "span": observed.summary.virtual_time_us / 1e6,
         "days": _day_starts(observed.summary),

@@ -18,7 +18,9 @@ from bokeh.models import (
     BoxZoomTool,
     CDSView,
     ColumnDataSource,
+    CustomJSHover,
     FixedTicker,
+    HoverTool,
     PanTool,
     Range1d,
     RangeTool,
@@ -50,6 +52,9 @@ INITIAL_MESSAGES: Final = 300
 STUB: Final = 0.4
 """Fraction of its path that is drawn for a message lost at sending."""
 
+MAX_TOOLTIPS: Final = 3
+"""Limit on the messages of one type that a tooltip lists, where many lie under the pointer."""
+
 MAX_MARKS: Final = 6_000
 """Limit on the markers for executed blocks."""
 
@@ -76,6 +81,7 @@ def draw_spacetime_diagram(observed: Observed) -> Diagram:
     backdrop.outages(main, observed, lanes)
     backdrop.mark_settings_changes(main, observed, -1, backdrop.lowest(lanes))
     types = _draw_messages(main, observed, lanes)
+    _add_message_tooltips(main)
     if observed.recording is not None and _has_only_signatures(observed):
         types = _draw_signed_messages(main, observed.protocol, observed.recording, lanes, types)
     _draw_blocks(main, observed, lanes)
@@ -159,6 +165,33 @@ def _draw_messages(
             _losses(main, kind, look, _columns(lost, lanes, end_us), thinness)
         counts.append((kind, len(flights), len(lost)))
     return tuple(counts)
+
+
+def _add_message_tooltips(main: Any) -> None:
+    """Gives each message a tooltip, whose text ``page.js`` writes."""
+    lines = [each for each in main.renderers if str(each.name).startswith(("messages/", "lost/"))]
+    text = CustomJSHover(code="return describeMessage(special_vars.name, special_vars.index)")
+    tool = HoverTool(renderers=lines, tooltips="@t0{custom}", limit=MAX_TOOLTIPS, **style.HOVER)
+    tool.formatters = {"@t0": text}
+    main.add_tools(tool)
+
+
+def block_windows(observed: Observed) -> dict[int, tuple[float, float]]:
+    """For each height, the time in seconds that the drawn proposals and votes for its block span.
+    Those sent after its first execution don't count, since a validator may catch up much later."""
+    executed_us: dict[int, int] = {}
+    for heights in observed.timeline.heights.values():
+        for at_us, height in heights:
+            executed_us[height] = min(at_us, executed_us.get(height, at_us))
+    protocol, contents = observed.protocol, observed.messages.contents
+    types = {kind.TYPE for kind in (protocol.proposal, *protocol.votes)}
+    windows: dict[int, tuple[float, float]] = {}
+    for flight in observed.messages.flights.values():
+        height = contents[flight.content]["sequence"]
+        if flight.type in types and flight.sent_us <= executed_us.get(height, -1):
+            start, end = windows.get(height, (seconds(flight.sent_us), 0.0))
+            windows[height] = start, max(end, seconds(max(flight.ended_us, executed_us[height])))
+    return windows
 
 
 def _draw_signed_messages(

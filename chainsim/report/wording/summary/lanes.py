@@ -6,6 +6,7 @@ each fault has a lane; a fault that repeats still has only one, and similar faul
 start and end share one.
 
 Changes of the consensus settings are marked in lanes of their own, at the time they took effect.
+The HTML report also has a lane for each series whose trading was halted (``halt_lanes``).
 
 A last lane lists the *site switches*, in which a node restarts at its standby site. They aren't
 shown in a fault's lane, because a run doesn't record which fault caused a switch.
@@ -54,6 +55,8 @@ class Lane(NamedTuple):
     periods: Sequence[FaultLine] = ()
     changes_us: Sequence[int] = ()
     """The times of the changes of settings that the lane marks."""
+    halts_us: Sequence[tuple[int, int]] = ()
+    """The start and the end of each halt of trading that the lane marks."""
 
     @property
     def remark(self) -> str:
@@ -72,6 +75,7 @@ class Timeline(NamedTuple):
     standbys: list[Lane]
     short_ends: tuple[str, str]
     """Shorter axis labels for a narrow screen: only the dates, if the run spans several days."""
+    halts: Sequence[Lane] = ()
 
     def lanes(self, count: int, room: int) -> list[Lane]:
         """Returns the lanes from top to bottom. The ``count`` worst faults get a lane each,
@@ -82,7 +86,7 @@ class Timeline(NamedTuple):
             what = f"{plural(len(rest), 'more fault')}: "
             faults = [f"{lane.periods[0].kind} {lane.name}" for lane in rest]
             shown.append(Lane("others", what + fit_names(faults, room - len(what)), "", periods))
-        return [self.service, *shown, *self.settings, *self.standbys]
+        return [self.service, *shown, *self.halts, *self.settings, *self.standbys]
 
     def fault_texts(self, count: int) -> list[str]:
         """Returns the lanes of faults and site switches as text, for outputs without a drawing."""
@@ -91,28 +95,32 @@ class Timeline(NamedTuple):
 
     def states(self, summary: RunSummary, lane: Lane, cells: int) -> list[str]:
         """Returns the state of each cell in a lane's strip. It is a state of the service, such as
-        "serving", or else "closed", "absent", "impaired", "changed" or "blank"."""
+        "serving", or else "closed", "absent", "impaired", "changed", "halted" or "blank"."""
         if lane is self.service:
             return list(summary.service.measured.strip(cells)) or ["unknown"] * cells
         states = _lane_cell_states(summary, lane.periods, cells)
         for at_us in lane.changes_us:
-            states[min(at_us * cells // _end_us(summary), cells - 1)] = "changed"
+            states[min(at_us * cells // axis_end_us(summary), cells - 1)] = "changed"
+        for from_us, until_us in lane.halts_us:
+            for cell in _cells_of(summary, from_us, until_us, cells):
+                states[cell] = "halted"
         return states
 
 
 def timeline_of(
-    summary: RunSummary, recovery: Recovery, scenario: Scenario | None
+    summary: RunSummary, recovery: Recovery, scenario: Scenario | None, halts: Sequence[Lane] = ()
 ) -> Timeline | None:
-    """Returns a run's timeline; None if no fault had an effect, no setting changed, and the
-    network always served."""
+    """Returns a run's timeline; None if no fault had an effect, no setting changed, there are no
+    lanes of ``halts``, and the network always served."""
     faults, settings = fault_lanes(summary, scenario), _settings_lanes(summary)
     has_served = all(period.state == "serving" for period in summary.service.measured.periods)
-    if has_served and not (faults or settings):
+    if has_served and not (faults or settings or halts):
         return None
-    start, end = clock_time(summary, 0), clock_time(summary, _end_us(summary))
+    start, end = clock_time(summary, 0), clock_time(summary, axis_end_us(summary))
     service = _service_lane(summary, recovery)
-    short_ends = _date_label(summary, 0) or start, _date_label(summary, _end_us(summary)) or end
-    return Timeline(start, end, service, faults, settings, list(_standby_lane(summary)), short_ends)
+    short_ends = _date_label(summary, 0) or start, _date_label(summary, axis_end_us(summary)) or end
+    standbys = list(_standby_lane(summary))
+    return Timeline(start, end, service, faults, settings, standbys, short_ends, halts)
 
 
 def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
@@ -143,7 +151,7 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
     return sorted(lanes, key=severity, reverse=True)
 
 
-def _end_us(summary: RunSummary) -> int:
+def axis_end_us(summary: RunSummary) -> int:
     """The end of the axis. Releases up to 0.2.0 recorded no periods of service."""
     return summary.service.length_us or summary.virtual_time_us
 
@@ -166,7 +174,7 @@ def _non_voting_periods(summary: RunSummary, periods: Sequence[FaultLine]) -> li
         for effect in voters.after_effects(period.nodes, period.from_us):
             # A validator needs a moment to return after any fault, so brief periods don't count.
             since_us = max(effect.from_us, _span(summary, period)[1])
-            if (effect.until_us or _end_us(summary)) - since_us >= BRIEF_US:
+            if (effect.until_us or axis_end_us(summary)) - since_us >= BRIEF_US:
                 effects.append(effect)
     return effects
 
@@ -246,7 +254,7 @@ def _standby_lane(summary: RunSummary) -> Iterator[Lane]:
 
 
 def _span(summary: RunSummary, fault: FaultLine) -> tuple[int, int]:
-    return drawn_span(fault, _end_us(summary))
+    return drawn_span(fault, axis_end_us(summary))
 
 
 def clock_time(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
@@ -262,7 +270,7 @@ def _date_label(summary: RunSummary, at_us: int) -> str:
     """Returns a time's date, such as "5 Jan", if the run spans several calendar days; else ""."""
     clock = summary.clock
     local = clock.moment(at_us)
-    is_one_day = clock.date(0) == clock.date(max(at_us, _end_us(summary)))
+    is_one_day = clock.date(0) == clock.date(max(at_us, axis_end_us(summary)))
     return "" if local is None or is_one_day else f"{local.day} {local:%b}"
 
 
@@ -289,7 +297,7 @@ def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:
 def _lane_cell_states(summary: RunSummary, periods: Sequence[FaultLine], cells: int) -> list[str]:
     """Returns the state of each cell of a fault's lane. Every period takes at least one cell, and
     "absent" overwrites "impaired"."""
-    length_us = max(_end_us(summary), 1)
+    length_us = max(axis_end_us(summary), 1)
     states = ["serving" if periods else "blank"] * cells
     spans = [(*_span(summary, period), period.kind in ABSENCES) for period in periods]
     effects = _non_voting_periods(summary, periods)
@@ -300,7 +308,13 @@ def _lane_cell_states(summary: RunSummary, periods: Sequence[FaultLine], cells: 
             back_us = min(other.until_us or length_us for other in current)
             spans.append((effect.from_us, back_us, True))
     for from_us, until_us, is_absent in sorted(spans, key=lambda span: span[2]):
-        last_us = min(max(from_us, until_us - 1), length_us - 1)
-        for cell in range(from_us * cells // length_us, last_us * cells // length_us + 1):
+        for cell in _cells_of(summary, from_us, until_us, cells):
             states[cell] = "absent" if is_absent else "impaired"
     return states
+
+
+def _cells_of(summary: RunSummary, from_us: int, until_us: int, cells: int) -> range:
+    """The positions that a period covers in a strip of ``cells`` cells."""
+    length_us = max(axis_end_us(summary), 1)
+    last_us = min(max(from_us, until_us - 1), length_us - 1)
+    return range(from_us * cells // length_us, last_us * cells // length_us + 1)
