@@ -124,7 +124,7 @@ class App(Controls):
         elif not self.player.cancel_seek():
             self._filter, self._log_back, self._message = "", 0, ""
             self._chosen = self._zoom_us = None
-            self._history_page = 0
+            self._page_of_boxes = 0
 
     def quit(self) -> None:
         """Closes the overlay, or quits if none is open."""
@@ -247,7 +247,7 @@ KEYS: Final[dict[str, Key]] = {
     "w": Key(App.write, "save the run, with your changes, as a scenario file"),
     "/": Key(App.ask_filter, "filter the events (empty: important events only)"),
     "page-up": Key(lambda app: app.scroll(1), "more history, or older events"),
-    "page-down": Key(lambda app: app.scroll(-1), "newer ones"),
+    "page-down": Key(lambda app: app.scroll(-1), "newer ones, or more of the market"),
     "?": Key(lambda app: app.toggle("help"), "show this help"),
     "q": Key(App.quit, "quit"),
 }

@@ -74,14 +74,19 @@ class Guard:
     for too long. A debugger's prompt uses no CPU time, and so may stay open."""
 
     def __init__(
-        self, progress: Callable[[], int] = int, *, min_s: float = 0, is_timed: bool = True
+        self,
+        progress: Callable[[], int] = int,
+        *,
+        min_s: float = 0,
+        max_s: float = 1e6,  # the timer refuses infinity
+        is_timed: bool = True,
     ) -> None:
         """``progress`` returns a count of the work done, such as events; the default, ``int``,
         always returns 0. If the count has changed when the time is up, the timer starts again.
-        ``min_s`` is a lower bound on the time limit."""
+        ``min_s`` and ``max_s`` bound the time limit."""
         self._progress: Final = progress
         self._last = progress()
-        self._limit_s: Final = min(max(timeout_s(), min_s), 1e6)  # the timer refuses infinity
+        self._limit_s: Final = min(max(timeout_s(), min_s), max_s)
         self._is_timed: Final = is_timed
         self._is_timing = False
         # Leave a terminal's stdout alone: it shows stderr anyway, and pdb needs it to edit lines.

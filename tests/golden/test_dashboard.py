@@ -87,6 +87,8 @@ def test_programme_frames_in_calm_and_in_a_partition_match_golden_files(golden: 
     until(app.run, 12_500_000)
     golden("dashboard-programme-80.txt", frame(app, 80, 24))
     golden("dashboard-programme-160.txt", frame(app, 160, 48))
+    golden("dashboard-market-160.txt", frame(in_view(app, "market"), 160, 48))
+    in_view(app, "programme")
     press(app, *":partition ministry,central-bank", "enter", "escape")
     until(app.run, 25_000_000)
     golden("dashboard-programme-halted-80.txt", frame(app, 80, 24))

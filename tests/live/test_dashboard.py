@@ -120,7 +120,7 @@ def test_typed_payments_and_a_split_survive_rewinding_and_saving(
             *PAY_ACROSS_A_SPLIT,
             ("\x1b[200~heal\x1b[201~\r", ("healed at",)),
             ("g1h\r", ("OVER", "result: ", "bank-a: ✓ final in block")),
-            ("\t", ("RESULT", "exit code 0")),
+            ("\t\t", ("RESULT", "exit code 0")),
         ):
             person.press(keys)
             text = person.sees(*words)

@@ -48,7 +48,7 @@ from tests.properties.proofs import proof_cases
 from tests.properties.reserve_relations import halts_are_told, shortfalls_are_told
 from tests.properties.settlement_markets import Table
 from tests.properties.sites import BANKS, site_market
-from tests.unit.dashboard.support import finish, live, until
+from tests.unit.dashboard.support import finish, in_view, live, screen, until
 
 SECOND = 1_000_000
 MINUTE = 60 * SECOND
@@ -247,6 +247,8 @@ def dashboard_agrees(trial: Trial) -> Iterator[str]:
         until(app.run, at_us)
         if app.run.over:
             break
+        boxes = screen(in_view(app, "market"), 80, 24).splitlines()[6:-1]
+        yield _unless("…" not in "".join(boxes), f"the market view cuts a text at {at_us}")
         market = app.scene().market
         if market.table.until_us != at_us:
             continue  # a market with many rows is not read for each frame

@@ -3,15 +3,15 @@
 The dashboard is a terminal UI that plays a simulated run. The subclass ``Controls`` maps keys to
 the methods here. ``scene`` gathers the data to show, and ``frame`` draws it.
 
-- The Tab key cycles through *views*. The first (*opening*) view has a fixed grid of panels; the
-  market and consensus views are arranged by ``layout``.
+- The Tab key cycles through *views*. The first (*opening*) view and the market view have a fixed
+  grid of panels; the consensus view is arranged by ``layout``.
 - An *overlay*, such as the help, replaces all panels. The *lanes* are the validators' timelines.
 - A *ballot* is the voting on one block in one consensus view, shown as a table or as a *waterfall*
   of bars. A *verb* is an action such as ``pay`` that the user types.
 """
 
 from collections.abc import Callable
-from functools import cache, partial
+from functools import cache, cached_property, partial
 from typing import Final
 
 from msgspec.structs import replace
@@ -20,12 +20,19 @@ from chainsim.dashboard import panels
 from chainsim.dashboard.actions import commands
 from chainsim.dashboard.actions.live_faults import LiveFault
 from chainsim.dashboard.drawing import layout
-from chainsim.dashboard.drawing.grid import grid_of, opening_view
+from chainsim.dashboard.drawing.grid import (
+    MarketSize,
+    grid_of,
+    market_bands,
+    opening_view,
+    with_bands,
+)
 from chainsim.dashboard.drawing.screen import Cell, FrameHistory
 from chainsim.dashboard.model.censorship import censorships
 from chainsim.dashboard.model.collector import Collector
 from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.live_run import LiveRun
+from chainsim.dashboard.model.market.contracts import ContractReader, count_figures
 from chainsim.dashboard.model.probe import take_probe
 from chainsim.dashboard.model.programme import RegisterReader
 from chainsim.dashboard.model.prompt import Prompt
@@ -40,6 +47,7 @@ from chainsim.dashboard.playback.pacing import show_speed
 from chainsim.dashboard.playback.player import Player
 from chainsim.results.values.spans import NEVER_US
 from chainsim.support import wall_clock
+from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.names import node_display_name
 from chainsim.trace.link_graph import groups
 from consensus.types import Sequence, View
@@ -73,6 +81,7 @@ class Display:
         self._panels: Final = panels.PanelCache()
         self._history: Final = FrameHistory()
         self._registers: Final = RegisterReader()
+        self._contracts: Final = ContractReader()
         self.tab = run.model.info.tabs[0]
         self._party = min(run.simulation.context.clients, default="")
         self._selected = 0
@@ -95,11 +104,12 @@ class Display:
         """The text for which the event log is filtered."""
         self._log_back = 0
         """The number of lines by which the event log is scrolled back."""
-        self._history_page = 0
+        self._page_of_boxes = 0
+        """The page of the history, or of the market view's boxes."""
         self._first_nodes: Final = len(run.model.info.nodes)
         """The number of nodes at the start. The grid keeps its places when more join."""
         self._shows_grid = True
-        """Whether the latest frame was one of the opening view's grid."""
+        """Whether the latest frame was a grid: the opening view or the market view."""
         self._message = ""
         self._message_until_ns = 0
         self._keys: list[tuple[str, str]] = []  # each key of the help, with its description
@@ -124,6 +134,13 @@ class Display:
     def _shows_market(self) -> bool:
         return self.tab == "market"
 
+    @cached_property
+    def _market_size(self) -> MarketSize:
+        """What the market view lists. Its boxes keep their places when tokens or parties join."""
+        genesis = self.run.simulation.genesis
+        tokens = len(scenario_units(self.run.scenario).series)
+        return MarketSize(tokens, len(genesis.parties), count_figures(genesis))
+
     def _node(self) -> str:
         """The id of the selected party in the market view, or else of the selected validator."""
         if self._shows_market and self._party:
@@ -139,8 +156,9 @@ class Display:
         """Selects the next (1) or previous (-1) validator or party."""
         if not self._shows_market:
             self._selected = (self._selected_row + step) % len(self.run.model.info.nodes)
-        elif clients := list(self.scene().market.parties):
-            self._party = clients[(clients.index(self._party) + step) % len(clients)]
+        elif clients := [party.client for party in self.scene().holders if party.client]:
+            place = clients.index(self._party) + step if self._party in clients else 0
+            self._party, self._page_of_boxes = clients[place % len(clients)], 0
 
     def select_block(self, step: int) -> None:
         """Shows the next (1) or previous (-1) ballot. After the last, the table follows the run."""
@@ -199,6 +217,7 @@ class Display:
     def switch_view(self) -> None:
         """Changes to the next of the run's views."""
         self.tab, self._overlay = self.run.model.info.tab_after(self.tab), ""
+        self._page_of_boxes = 0
         self._history.forget(0)
 
     def zoom(self, *, closer: bool) -> None:
@@ -212,9 +231,11 @@ class Display:
             self._zoom_us = NEVER_US  # unbounded, so it covers the whole run as that grows
 
     def scroll(self, pages: int) -> None:
-        """Turns the history or the events to older pages, or back if ``pages`` is negative."""
-        if self._shows_grid and self.tab == self.run.model.info.tabs[0] and not self._filter:
-            self._history_page = max(0, self._history_page + pages)
+        """Turns the history or the events to older pages, or back if ``pages`` is negative. The
+        boxes of the market view continue downwards, and so turn the other way."""
+        if self._shows_grid and self.tab != "consensus" and not self._filter:
+            pages = -pages if self._shows_market else pages
+            self._page_of_boxes = max(0, self._page_of_boxes + pages)
         else:
             self._log_back = max(0, self._log_back + pages * LOG_STEP)
 
@@ -231,8 +252,9 @@ class Display:
         scene = self.scene(receipts=max(1, height // ROWS_PER_RECEIPT))
         grid = grid_of(width, height, self._first_nodes)
         # Use the grid unless an overlay, the filtered event log or a selected block needs the room.
-        is_displaced = self._overlay or scene.filter or (scene.chosen and not grid.has_waterfall)
-        self._shows_grid = self.tab == scene.info.tabs[0] and not is_displaced
+        lacks_block = scene.chosen and not (grid.has_waterfall or self._shows_market)
+        is_displaced = self._overlay or scene.filter or lacks_block
+        self._shows_grid = self.tab != "consensus" and not is_displaced
         bottom = footer(scene, width, closes_frame=self._shows_grid)[1 - height :]
         # A rewind executes the run again from its start. Meanwhile, show a cached frame.
         goal = self.run.goal
@@ -248,12 +270,15 @@ class Display:
         plain_footer = footer(replace(scene, prompt=None), width) if scene.prompt else bottom
         end = min(height - 1, max(height - len(plain_footer), len(top) + MIN_PANEL_ROWS))
         if self._shows_grid:
-            body = opening_view(
-                scene,
-                grid,
-                end - len(top),
-                lambda name, *size: self._panels.draw(name, scene, *size),
-            )
+
+            def draw(name: str, *size: int) -> list[Row]:
+                return self._panels.draw(name, scene, *size)
+
+            if self._shows_market:
+                bands = market_bands(width, height - 1 - len(top), self._market_size)
+                body = with_bands([], bands, width - 2, end - len(top), draw)
+            else:
+                body = opening_view(scene, grid, end - len(top), draw)
             places = [layout.Place("grid", 0, len(top), width, len(body), tuple(body))]
             self._shows_block = grid.has_waterfall
         else:
@@ -331,6 +356,8 @@ class Display:
             stretch="waiting for you" if self.holds_clock() else player.stretch,
             read_market=lambda: self._collector.market(run).for_frame(),
             read_register=lambda: self._registers.for_frame(run, fork),
+            read_prices=lambda: self._registers.prices(run, fork),
+            read_contracts=lambda: self._contracts.for_frame(run),
             tab=self.tab,
             party=self._party,
             selected=-1 if self._shows_market else self._selected_row,
@@ -342,7 +369,7 @@ class Display:
             censorships=censorships(run, kept_out),
             filter=self._filter,
             log_back=self._log_back,
-            history_page=self._history_page,
+            page=self._page_of_boxes,
             footer=message,
             prompt=self._prompt,
             receipts=commands.receipts(run, receipts, is_paused=not player.playing),

@@ -1,6 +1,6 @@
-"""Lays out the view with which the dashboard opens, and draws the border around its panels.
+"""Lays out the dashboard's opening view and market view, and draws the border around their panels.
 
-From top to bottom, it has:
+From top to bottom, the opening view has:
 
 - the top line, four *tiles* with the main figures, and a line on the *cause* of any trouble;
 - a *lane* (timeline) for each validator, the time axis, and the charts;
@@ -10,6 +10,9 @@ From top to bottom, it has:
 The layout depends only on the terminal's size and the initial number of validators. On a screen
 below 80 by 24, the boxes are dropped first, and then the charts. The waterfall's panel has the key
 "votes".
+
+The market view has only bands below the cause. They depend on the terminal's size and on what the
+run begins with, so they too stay in place while it plays.
 """
 
 from collections.abc import Callable
@@ -18,7 +21,7 @@ from typing import Final, NamedTuple
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.charts import charts
 from chainsim.dashboard.panels.lanes import Columns, validators
-from chainsim.dashboard.panels.rows import Row, row, span, spread
+from chainsim.dashboard.panels.rows import Row, spread
 from chainsim.dashboard.panels.time_axis import time_axis
 
 STANDARD: Final = (80, 24)
@@ -34,6 +37,11 @@ BOX_ROWS: Final = 6
 MAX_WATERFALL_ROWS: Final = 10
 CHART_ROWS: Final = range(5, 11)
 """The range for the combined height of the charts, on a screen with rows to spare."""
+TWO_LISTS: Final = 150
+"""From this width on, what is due stands beside the latest deals."""
+MIN_BAND_ROWS: Final = 3
+NOTE_ROWS: Final = 3
+"""The rows that the market view's tokens and holders have for notes, if there is room."""
 
 
 class Band(NamedTuple):
@@ -58,6 +66,15 @@ class Grid(NamedTuple):
     @property
     def has_waterfall(self) -> bool:
         return any("votes" in band.panels for band in self.bands)
+
+
+class MarketSize(NamedTuple):
+    """The numbers of things that the market view has to list when a run begins."""
+
+    tokens: int
+    parties: int
+    figures: int
+    """The figures of all contracts."""
 
 
 def grid_of(width: int, height: int, nodes: int) -> Grid:
@@ -119,6 +136,32 @@ def _bands(inner: int, rows: int, waterfall: int, *, is_wide: bool) -> list[Band
     ]
 
 
+def market_bands(width: int, rows: int, size: MarketSize) -> list[Band]:
+    """Divides the ``rows`` between the cause and the keys among the market view's boxes."""
+    inner = width - 2
+    half = (inner + 2) // 2
+    due, latest, holders = {"due": inner}, {"latest": inner}, {"holders": inner}
+    tokens = [{"prices": inner}] if size.tokens else []
+    contracts = [{"contracts": inner}] if size.figures else []
+    if width < STANDARD[0] or rows < MIN_BAND_ROWS * 5:
+        # A small screen stacks as many boxes as fit, beginning with the one that the keys act on.
+        stack = [holders, due, latest, *tokens, *contracts][: max(1, rows // MIN_BAND_ROWS)]
+        return _sharing(rows, stack)
+    top = {"prices": half, "holders": inner - 1 - half} if tokens else holders
+    longest = max(size.tokens, size.parties)
+    bands = [Band(min(1 + longest + NOTE_ROWS, rows * 2 // 5), top)]
+    if contracts:
+        bands.append(Band(max(MIN_BAND_ROWS, min(1 + size.figures, rows // 5)), *contracts))
+    lists = [{"due": half, "latest": inner - 1 - half}] if width >= TWO_LISTS else [due, latest]
+    return bands + _sharing(rows - sum(band.height for band in bands), lists)
+
+
+def _sharing(rows: int, panels: list[dict[str, int]]) -> list[Band]:
+    """Bands of equal height, of which the first ones get the remaining rows."""
+    height, remainder = divmod(rows, len(panels))
+    return [Band(height + (place < remainder), each) for place, each in enumerate(panels)]
+
+
 def opening_view(
     scene: Scene, grid: Grid, height: int, draw: Callable[[str, int, int], list[Row]]
 ) -> list[Row]:
@@ -133,19 +176,32 @@ def opening_view(
     if grid.chart_rows:
         lines = charts(scene, axis, grid.columns, grid.chart_rows)
         rows += [_framed_row("││", line, inner) for line in lines]
-    for band in grid.bands:
+    return with_bands(rows, grid.bands, inner, height, draw)
+
+
+def with_bands(
+    rows: list[Row],
+    bands: list[Band],
+    inner: int,
+    height: int,
+    draw: Callable[[str, int, int], list[Row]],
+) -> list[Row]:
+    """Continues ``rows`` with the bands, up to ``height`` rows."""
+    for band in bands:
         band_height = min(band.height, height - len(rows))
         if band_height < 2:  # a title alone says nothing
             break
         # Join the band's panels line by line. Line 0 has the titles, and is part of the border.
-        (first, width), *others = band.panels.items()
-        lines = [spread(line, (), width) for line in draw(first, width, band_height)]
-        for name, width in others:
-            for number, line in enumerate(draw(name, width, band_height)):
-                lines[number] += row(span("│" if number else "┬", "rule"), *line)
-        rows += [
-            _framed_row("││" if number else "├┤", line, inner) for number, line in enumerate(lines)
+        columns = [
+            [spread(line, (), width) for line in draw(name, width, band_height)]
+            for name, width in band.panels.items()
         ]
+        for number, (first, *others) in enumerate(zip(*columns, strict=True)):
+            left, joint, right = "│││" if number else "├┬┤" if rows else "╭┬╮"
+            line: Row = ((left, "rule"), *first)
+            for other in others:
+                line += ((joint, "rule"), *other)
+            rows.append((*line, (right, "rule")))
     return rows[:height] + [_framed_row("││", (), inner)] * (height - len(rows))
 
 

@@ -1,10 +1,10 @@
-"""Places the panels of the terminal dashboard's *market* view and *consensus* view.
+"""Places the panels of the terminal dashboard's *consensus* view.
 
-The view with which the dashboard opens is laid out by ``grid``. A ``Scene`` is the data to show.
+The other views are laid out by ``grid``. A ``Scene`` is the data to show.
 
 The consensus view has one column up to a width of 109 cells, two up to 169, and three beyond. The
-table of votes spans the top of the first two columns. The market view has one column; from 160
-cells on, the consensus panels stand beside it. Notes, such as a verdict, go above all panels.
+table of votes spans the top of the first two columns. Notes, such as a verdict, go above all
+panels.
 
 A column is a list of ``PanelSize``. Earlier panels get their preferred height first, and the panel
 marked ``GROWS`` takes the remaining rows. ``panels.PANELS`` maps the names to the drawing
@@ -17,8 +17,6 @@ import msgspec
 
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.headline import notes
-from chainsim.dashboard.panels.market import overdue_height
-from chainsim.dashboard.panels.programme import licences, limits, warnings
 from chainsim.dashboard.panels.rows import Row
 from chainsim.dashboard.panels.votes import vote_table_height, votes
 
@@ -27,12 +25,10 @@ SMALLEST: Final = (40, 10)
 TWO_COLUMNS: Final = 110
 """The terminal width from which the consensus view has two columns."""
 THREE_COLUMNS: Final = 170
-BOTH_VIEWS: Final = 160
-"""From this width on, the market view also shows the consensus panels."""
 MIN_TABLE_ROWS: Final = 14
 """The table of votes may take half of the screen, or this many rows if that is more."""
 TALL: Final = 30
-"""With this many rows, the panel of blocks moves to the wider column, and extra tables appear."""
+"""With this many rows, the panel of blocks moves to the wider column."""
 MIN_PANEL_ROWS: Final = 12
 """The rows reserved for panels, however long the notes are. Notes may still take three rows."""
 GROWS: Final = 0
@@ -68,30 +64,21 @@ def place_panels(width: int, lines: range, scene: Scene, overlay: str = "") -> l
     places += _place_columns(width, lines[len(rows) :], scene)
     if (scene.filter or scene.log_back) and all(place.panel != "log" for place in places):
         # The user is filtering or scrolling the event log, but it has no panel. So it replaces the
-        # panel "activity", or else the tallest list.
-        activity = (place for place in places if place.panel == "activity")
-        # Lists are the panels that have not been drawn yet, and so have no `rows`.
-        given_up = next(activity, max(places, key=lambda place: (place.rows is None, place.height)))
+        # tallest list. Lists are the panels that have not been drawn yet, and so have no `rows`.
+        given_up = max(places, key=lambda place: (place.rows is None, place.height))
         places[places.index(given_up)] = msgspec.structs.replace(given_up, panel="log", rows=None)
     return places
 
 
 def _place_columns(width: int, lines: range, scene: Scene) -> list[Place]:
-    """Chooses the columns for the view and the screen's width, and places their panels."""
+    """Chooses the columns for the screen's width, and places their panels."""
     top, rows = lines.start, len(lines)
-    if scene.shows_market and width < BOTH_VIEWS:
-        return _column(_market_panels(scene, width, rows), 0, top, width, rows)
-    if scene.shows_market:
-        right = max(79, width * 45 // 100)
-        left = width - right - 1
-        places = _column(_market_panels(scene, left, rows), 0, top, left, rows)
-        return places + _below_table(scene, left + 1, lines, [(_consensus(scene, rows), right)])
     if width < TWO_COLUMNS:
-        return _below_table(scene, 0, lines, [(_single_column(scene, rows), width)])
+        return _below_table(scene, lines, [(_single_column(scene, rows), width)])
     if width < THREE_COLUMNS:
         left = max(69, width * 3 // 5)
         columns = [(_left_column(scene, rows), left), (_right(scene, rows), width - left - 1)]
-        return _below_table(scene, 0, lines, columns)
+        return _below_table(scene, lines, columns)
     left, middle = width * 45 // 100, width * 27 // 100
     columns = [
         ([*_fork_panels(scene), ("log", GROWS, 4), _chain_panel(rows)], left),
@@ -99,11 +86,11 @@ def _place_columns(width: int, lines: range, scene: Scene) -> list[Place]:
     ]
     x = left + middle + 2
     places = _column(_third_column(scene), x, top, width - x, rows)
-    return _below_table(scene, 0, lines, columns) + places
+    return _below_table(scene, lines, columns) + places
 
 
 def _below_table(
-    scene: Scene, x: int, lines: range, columns: list[tuple[list[PanelSize], int]]
+    scene: Scene, lines: range, columns: list[tuple[list[PanelSize], int]]
 ) -> list[Place]:
     """Places the table of votes, and below it columns of panels, each with its width."""
     width = sum(column_width + 1 for _, column_width in columns) - 1
@@ -114,6 +101,7 @@ def _below_table(
     table = votes(scene, width, space)[: len(lines)]
     if not scene.fork:
         table += [()] * (min(space, vote_table_height(scene)) - len(table))
+    x = 0
     places = [Place("votes", x, lines.start, width, len(table), tuple(table))]
     for sizes, column_width in columns:
         places += _column(sizes, x, lines.start + len(table), column_width, len(lines) - len(table))
@@ -142,33 +130,6 @@ def _column(sizes: list[PanelSize], x: int, y: int, width: int, rows: int) -> li
     return places
 
 
-def _programme_panels(scene: Scene, width: int, rows: int) -> list[PanelSize]:
-    """The panels that list the issued securities and their holders; none on a short screen."""
-    if rows < TALL or not scene.info.has_series:
-        return []
-    below = len(limits(scene, width)) + len(licences(scene, width))
-    table_height = 2 + len(warnings(scene, width)) + len(scene.register.groups) + below
-    holdings = 3 + min(len(scene.register.parties), rows // 6)
-    return [("programme", table_height, table_height), ("holdings", holdings, 5)]
-
-
-def _market_panels(scene: Scene, width: int, rows: int) -> list[PanelSize]:
-    """The panels of the market view. The panel "due" lists the settlements that are due, and gets
-    taller while some of them are held up."""
-    # "due" must show all overdue items, but leaves three rows for the selected party, because the
-    # user's keys act on that party.
-    needed = max(3, min(1 + overdue_height(scene, width, rows), rows - 3))
-    wanted = max(needed + 2, rows // 3) if scene.market.held else max(needed, rows // 5)
-    activity = [("activity", GROWS, 4)] if rows - needed >= 4 + 2 else []
-    return [
-        ("due", wanted, needed),
-        *activity,
-        ("parties", 1 + max(1, min(len(scene.market.parties), rows // 5)), 2),
-        *_programme_panels(scene, width, rows),
-        ("day", rows // 4 if rows >= 28 else 3, 2),
-    ]
-
-
 def _fork_panels(scene: Scene) -> list[PanelSize]:
     """The panel of a fork's branches, if there is a fork."""
     if scene.fork is None:
@@ -181,18 +142,6 @@ def _fork_panels(scene: Scene) -> list[PanelSize]:
 def _chain_panel(rows: int) -> PanelSize:
     """The size of the panel of blocks: about half of the rows below the table of votes."""
     return "chain", max(4, (rows - 16) // 2), 4
-
-
-def _consensus(scene: Scene, rows: int) -> list[PanelSize]:
-    """The consensus panels that stand beside the market view."""
-    n = len(scene.info.nodes)
-    return [
-        *_fork_panels(scene),
-        _folded_checks(scene),
-        ("log", GROWS, 5),
-        ("network", n + 5, n + 5),
-        ("chain", max(4, rows // 5), 4),
-    ]
 
 
 def _folded_checks(scene: Scene) -> PanelSize:
@@ -235,7 +184,7 @@ def _right(scene: Scene, rows: int) -> list[PanelSize]:
 def _middle_column(scene: Scene) -> list[PanelSize]:
     """The second of three columns."""
     n = len(scene.info.nodes)
-    lower = [("activity", GROWS, 4)] if scene.info.has_market else []
+    lower = [("latest", GROWS, 4)] if scene.info.has_market else []
     return [("network", n + 5, min(n + 5, 12)), *lower]
 
 

@@ -13,11 +13,14 @@ from chainsim.chain.browse.programme import Token, asset_class_of, programme_of
 from chainsim.chain.browse.reserves import LastStatements, last_statements
 from chainsim.chain.state import LedgerState
 from chainsim.dashboard.model.live_run import LiveRun
+from chainsim.dashboard.model.market.prices import PriceBoard
 from chainsim.results.figures.money.shortfalls import StockStatement, stock_statements_in
 from chainsim.results.values.fork import Fork
+from nodes.block import Block
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store import kinds
 from nodes.ledger.values.contract_records import Movement, trades_in
+from scenarios.plan.context import stated_prices
 
 MAX_SERIES: Final = 5
 """The table has a row for each series up to this many series, and a row for each class beyond."""
@@ -73,6 +76,16 @@ class RegisterReader:
         """The trades that contracts have made up to the register's block."""
         self._statements: dict[str, StockStatement] = {}
         """The last statement about each series, up to the register's block."""
+        self._board: PriceBoard | None = None
+
+    def prices(self, run: LiveRun, fork: Fork | None) -> PriceBoard:
+        """The prices after the register's block. They are followed only while they are shown."""
+        height = self.for_frame(run, fork).programme.height
+        if self._board is None:
+            held = (asset for _, asset, _ in run.model.info.opening)
+            self._board = PriceBoard(run.simulation.genesis, stated_prices(run.scenario), held)
+        self._board.read(_blocks(run, self._board.height + 1, height))
+        return self._board
 
     def for_frame(self, run: LiveRun, fork: Fork | None) -> Register:
         """The register after the newest block."""
@@ -91,11 +104,17 @@ class RegisterReader:
         else:  # The run was rewound, or follows another branch.
             self._statements.clear()
             self._fills.clear()
-        chain = run.simulation.measurement.forks.tree.chain
-        new_blocks = list(filter(None, map(chain.at, range(first, ledger.height + 1))))
+            self._board = None
+        new_blocks = _blocks(run, first, ledger.height)
         self._statements |= last_statements(stock_statements_in(new_blocks))
         if run.simulation.genesis.contracts:
             for block in new_blocks:
                 self._fills += (fill for each in block.receipts for fill in trades_in(each.data))
         self._register, self._source = Register(ledger, self._statements, self._fills), source
         return self._register
+
+
+def _blocks(run: LiveRun, first: int, last: int) -> list[Block]:
+    """The blocks of these heights, on the branch on which the run is measured."""
+    chain = run.simulation.measurement.forks.tree.chain
+    return list(filter(None, map(chain.at, range(first, last + 1))))

@@ -27,6 +27,9 @@ from chainsim.dashboard.model.lanes import LaneLog, LaneState, Mark, Stretch
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.load import MIN_WINDOW_US, Load
 from chainsim.dashboard.model.margin import Margin
+from chainsim.dashboard.model.market.contracts import ContractReading
+from chainsim.dashboard.model.market.parties import Party, rank, with_tokens
+from chainsim.dashboard.model.market.prices import PriceBoard
 from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.money import LedgerStatus
 from chainsim.dashboard.model.probe import NodeProbe, Probe
@@ -133,6 +136,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     It is unrelated to the stretches of a lane."""
     read_market: Callable[[], Market]
     read_register: Callable[[], Register]
+    read_prices: Callable[[], PriceBoard]
+    read_contracts: Callable[[], ContractReading]
     tab: Tab
     party: NodeId = ""
     """The client of the selected party."""
@@ -151,7 +156,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     filter: str = ""
     log_back: int = 0
     """Number of lines by which the event log is scrolled back."""
-    history_page: int = 0
+    page: int = 0
+    """The page of the history, or of the market view's boxes."""
     footer: str = ""
     """The message above the key hints."""
     prompt: Prompt | None = None
@@ -176,6 +182,18 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def register(self) -> Register:
         """The parties' holdings, which are read only if a panel shows them."""
         return self.read_register()
+
+    @cached_property
+    def prices(self) -> PriceBoard:
+        """The tokens' prices, which are read only if a panel shows them."""
+        return self.read_prices()
+
+    @cached_property
+    def holders(self) -> list[Party]:
+        """The parties of the market view, the troubled and then the largest first."""
+        market = self.market
+        parties = with_tokens(market.parties.values(), self.register, self.prices, market.currency)
+        return sorted(parties, key=rank)
 
     @property
     def has_old_figures(self) -> bool:
@@ -314,7 +332,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def committee(self) -> Committee:
         return self.model.committee
 
-    @property
+    @cached_property
     def today(self) -> datetime.date | None:
         return self.info.clock.date(self.now_us)
 

@@ -13,18 +13,16 @@ from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels import (
     chain,
-    day,
     deals,
     events,
     fork_branches,
     history,
-    market,
     money,
     network,
-    programme,
     tokens,
     votes,
 )
+from chainsim.dashboard.panels.market import contracts, holders, prices, settlements
 from chainsim.dashboard.panels.rows import Row, heading
 
 Draw = Callable[[Scene, int, int], list[Row]]
@@ -56,11 +54,11 @@ def _network_key(scene: Scene) -> object:
 
 
 def _market_key(scene: Scene) -> object:
-    return scene.market, scene.party
+    return scene.market, scene.page
 
 
-def _parties_key(scene: Scene) -> object:
-    return _market_key(scene), scene.register if scene.info.has_series else None
+def _holders_key(scene: Scene) -> object:
+    return scene.market.parties, _programme_key(scene), scene.party, scene.page
 
 
 def _programme_key(scene: Scene) -> object:
@@ -83,19 +81,18 @@ PANELS: Final[dict[str, Panel]] = {
     "money": Panel("Money", money.money, _money_key),
     "log": Panel("Events", events.log, _log_key),
     "properties": Panel("Checks", events.properties, lambda scene: scene.properties),
-    "programme": Panel("", programme.programme, _programme_key),
-    "holdings": Panel("Holdings", programme.holdings, _parties_key),
     "deals": Panel("", deals.deals_panel, _programme_key),
     "history": Panel("", history.history),
     "tokens": Panel("", tokens.tokens, lambda scene: (_programme_key(scene), scene.fork)),
     "blocks": Panel("", chain.blocks, lambda scene: (scene.model.height, scene.today)),
     "votes": Panel("", votes.votes),
-    "due": Panel("Due", market.due, _market_key),
-    "activity": Panel("Activity", market.activity, _market_key),
-    "parties": Panel("Parties", market.parties, _parties_key),
-    "day": Panel("The day", day.day, _market_key),
+    "prices": Panel("", prices.prices, lambda scene: (_programme_key(scene), scene.page)),
+    "holders": Panel("", holders.holders, _holders_key),
+    "contracts": Panel("", contracts.contracts, lambda scene: (scene.read_contracts(), scene.page)),
+    "due": Panel("", settlements.due, _market_key),
+    "latest": Panel("", settlements.latest, _market_key),
 }
-"""All panels, by the names that ``layout`` uses."""
+"""All panels, by the names that ``grid`` and ``layout`` use."""
 
 
 class PanelCache:
@@ -147,14 +144,6 @@ def _title(title: str, scene: Scene, name: str, width: int) -> Row:
         note += f" ({scene.log_back} lines back)"
     if name == "money" and scene.has_old_figures:
         note = f": totals at {scene.info.clock.time(scene.reading.requests.end_us)}"
-    if name == "parties":
-        note = f": {len(scene.market.parties):,}, troubled ones first"
-    if name == "holdings":
-        note = f" of {len(scene.register.parties):,} parties, troubled ones and holders first"
-    if name == "day" and not scene.info.clock.is_real:
-        title = "The run"
-    if name == "due" and (until_us := scene.market.extended_until_us):
-        note = f": the day is extended, at most until {scene.info.clock.time(until_us)}"
     if name == "properties":
         broken = sum(1 for check in scene.properties if check.breaches)
         judged = sum(1 for check in scene.properties if not check.unjudged)

@@ -14,8 +14,8 @@ from chainsim.chain.browse.layout import Screen, text_lines
 from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.footer import item_rows, paged
-from chainsim.dashboard.panels.market import short_time
 from chainsim.dashboard.panels.rows import Row, cells, fitting, length_of, row, rule, span, spread
+from chainsim.dashboard.sentences.situation import short_time
 from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import refusal_line, system_line, transaction_line

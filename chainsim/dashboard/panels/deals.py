@@ -16,9 +16,9 @@ from rich.cells import cell_len
 from chainsim.dashboard.model.facts import RunInfo
 from chainsim.dashboard.model.notices import Business
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.panels.market import short_time
 from chainsim.dashboard.panels.rows import Row, length_of, row, rule, span
-from chainsim.dashboard.sentences.wording import short_amount, whole_amount
+from chainsim.dashboard.sentences.situation import short_time
+from chainsim.dashboard.sentences.wording import short_amount, short_price, whole_amount
 from chainsim.support.text.deals import deal_line, price_of
 from chainsim.support.text.receipts import explain_refusal
 from chainsim.support.text.subjects import Subjects
@@ -119,7 +119,7 @@ def _purchase_wordings(scene: Scene, deal: SettledDeal) -> list[Row]:
     series = scene.register.series.get(deal.asset)
     if deal.kind not in ("trade", "allotment") or not (price and buyer and seller and series):
         return []
-    quote = f"{price:,.2f}" if price >= 1 else f"{price:.4g}"
+    quote = short_price(price)
     if deal.currency != series.currency:
         quote += f" {deal.currency}"
     quantity = short_amount(deal.quantity or 0, deal.asset, subjects.units)

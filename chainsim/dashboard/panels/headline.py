@@ -1,4 +1,4 @@
-"""The dashboard's top line, and the notes of its market and consensus views.
+"""The dashboard's top line, and the notes of its consensus view.
 
 A *note* is a labelled sentence or list of figures, such as ``NOW  v0 leads view 0``. The notes
 stand below the *tiles*, the four boxes with the main figures. A ``Scene`` has the data of one
@@ -9,15 +9,12 @@ from collections.abc import Sequence
 from typing import Final
 
 from chainsim.dashboard.model.facts import column_time
-from chainsim.dashboard.model.market import wording as market_wording
 from chainsim.dashboard.model.readings import SERVICE
 from chainsim.dashboard.model.scene import Scene, Statement
 from chainsim.dashboard.model.vitals import money_safety
 from chainsim.dashboard.panels.rows import Row, fitting, length_of, row, span, spread, wrap_lines
 from chainsim.dashboard.sentences import situation
 from chainsim.dashboard.sentences.health import causes
-from chainsim.report.wording.settlements import credit as credit_wording
-from chainsim.report.wording.settlements import money as wording
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.service.periods import LABELS, OUTAGE_STATES
 from chainsim.results.values.window import labelled_figure
@@ -29,8 +26,6 @@ from scenarios.tables.metrics import METRICS
 
 LABEL: Final = 8
 """Width of the label of a note."""
-MARKET_NOTE_ROWS: Final = 5
-"""With more rows for notes than this, the market view shows the availability too."""
 MAIN_RATES: Final = ("main_offered_rate", "main_final_rate")
 """The names of two figures: the rates at which the largest workload is submitted and finalised."""
 TONES: Final = {"good": ("✓", "calm"), "warning": ("!", "warn"), "bad": ("✗", "bad")}
@@ -93,27 +88,22 @@ def notes(scene: Scene, width: int, height: int) -> list[Row]:
     - CAUSE: the cause of the present state, if it is too long for its usual single line.
     - CENSORED: the oldest request that Byzantine validators keep out of the ledger.
     - ATTACK: what each Byzantine validator has done. FORGED counts the rejected forgeries.
-    - EARLIER: the value that has settled late, or later than planned.
+    - MONEY: why money is not safe.
     - SERVICE, FINALITY, USERS, LOAD and MARKET: the summary's figures so far.
     """
     cause = next(causes(scene))
-    parts = [_verdict_rows(scene.verdict[:1], width), _money_rows(scene, width)]
-    if scene.shows_market:
-        parts.append(_paragraph("EARLIER", "dim", _describe_past_delays(scene), width, "dim"))
-    else:
-        now = f"{situation.leader(scene)} {situation.describe_progress(scene)}"
-        parts.insert(0, _paragraph("NOW", "strong", now, width))
-    parts += [
+    now = f"{situation.leader(scene)} {situation.describe_progress(scene)}"
+    parts = [
+        _paragraph("NOW", "strong", now, width),
+        _verdict_rows(scene.verdict[:1], width),
+        _money_rows(scene, width),
         _paragraph("CENSORED", "bad", situation.describe_censorship(scene), width),
         _verdict_rows(scene.verdict[1:], width),
         _paragraph("CAUSE", "warn", cause if len(cause) > width - 2 else "", width),
         _paragraph("ATTACK", "warn", situation.attacks(scene), width),
         _paragraph("FORGED", "warn", sentences([rejected(scene.probe.rejected)]), width),
     ]
-    if not scene.shows_market:
-        parts += [[line] for line in (_service_row(scene, width), *_figure_rows(scene, width))]
-    elif height > MARKET_NOTE_ROWS:
-        parts.append([_service_row(scene, width)])
+    parts += [[line] for line in (_service_row(scene, width), *_figure_rows(scene, width))]
     rows: list[Row] = []
     for part in parts:
         if len(rows) + len(part) <= height:
@@ -185,45 +175,19 @@ def _paragraph(label: str, style: str, text: str, width: int, ink: str = "") -> 
 
 
 def _money_rows(scene: Scene, width: int) -> list[Row]:
-    """The note MONEY: why money is not safe, or else the value that is overdue, waits or has
-    failed. There are no rows if all is well."""
+    """The note MONEY, on why money is not safe; no rows if it is."""
+    if money_safety(scene).is_safe:
+        return []
     money = scene.model.money
     unequal = money.unequal()
-    broken = [p for p in scene.properties if p.is_unsafe]
-    if not money_safety(scene).is_safe:
-        words = [f"balances of {', '.join(unequal)} don't add up"] if unequal else []
-        words += [f"{money.half_settled} half-settled trades"] if money.half_settled else []
-        words += [f"{money.overdrawn} overdrawn"] if money.overdrawn else []
-        if broken:
-            names = first_few(p.name for p in sorted(broken, key=lambda p: p.kind != "money"))
-            words.append(f"{join_with_and(names)} violated")
-        reasons = "; ".join(words) or "honest nodes hold different ledgers"
-        return _paragraph("MONEY", "bad", reasons, width, "bad")
-    harm = _describe_harm(scene) if scene.shows_market else ""
-    return _paragraph("MONEY", "warn", harm, width, "warn")
-
-
-def _describe_harm(scene: Scene) -> str:
-    """Describes the money that waits or has failed; failing that, overnight credit or changed
-    balances."""
-    market, changes = scene.market, scene.reading.changes
-    if scene.mode != "OVER":
-        return market_wording.harm(market) or credit_wording.overnight(market.money)
-    harm = wording.failed(market.money)
-    if not harm and market.held:
-        harm = wording.still_open(market.money)
-    harm = harm or credit_wording.overnight(market.money)
-    return harm or (wording.changed(changes) if changes else "")
-
-
-def _describe_past_delays(scene: Scene) -> str:
-    """Describes the money that has settled late or, if there is none, later than planned."""
-    if not scene.info.has_assets:
-        return ""
-    market = scene.market
-    if market.is_late:
-        return wording.late(market.money)
-    return wording.delayed(market.money) if market.is_delayed else ""
+    words = [f"balances of {', '.join(unequal)} don't add up"] if unequal else []
+    words += [f"{money.half_settled} half-settled trades"] if money.half_settled else []
+    words += [f"{money.overdrawn} overdrawn"] if money.overdrawn else []
+    if broken := [p for p in scene.properties if p.is_unsafe]:
+        names = first_few(p.name for p in sorted(broken, key=lambda p: p.kind != "money"))
+        words.append(f"{join_with_and(names)} violated")
+    reasons = "; ".join(words) or "honest nodes hold different ledgers"
+    return _paragraph("MONEY", "bad", reasons, width, "bad")
 
 
 def _service_row(scene: Scene, width: int) -> Row:

@@ -88,14 +88,14 @@ def history(scene: Scene, width: int, height: int) -> list[Row]:
             if rows_left := height - 1 - used:
                 start = _rows(scene, entry, entry.brief or entry.text, width, rows_left)
                 previews[len(pages) - 1] = entry, start
-            if len(pages) > scene.history_page:
+            if len(pages) > scene.page:
                 break
             pages.append([])
             used = 0
         pages[-1].append((entry, rows))
         used += len(rows)
     # Beyond the last page, the first follows again.
-    number = scene.history_page % len(pages)
+    number = scene.page % len(pages)
     page = pages[number]
     more = len(entries) - len(page)
     if number in previews:

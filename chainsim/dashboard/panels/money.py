@@ -8,12 +8,14 @@ state of the run for one frame, and a ``Row`` is one line of styled text.
 from collections.abc import Iterator
 
 from chainsim.dashboard.model.market import wording as market_wording
+from chainsim.dashboard.model.market.items import by_asset
 from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.money import LedgerStatus, Money, SeriesStatus
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.programme import cap_gauge, licences, warnings
 from chainsim.dashboard.panels.rows import Row, cells, row, span
 from chainsim.report.wording.settlements import obligations as wording
+from chainsim.report.wording.settlements.money import in_assets
 from chainsim.results.values.money.obligations import BREACHES, FAILURES
 from chainsim.support.text.parties import party_label
 from chainsim.support.text.quantities import plural
@@ -88,7 +90,7 @@ def _harmed_obligation_rows(scene: Scene, limit: int) -> list[Row]:
                 day = item.rows[0].due.date
                 due = span(f", due {day}" if day else "", "dim")
                 rows.append(row(span(f" ✗ {market_wording.subject(market, item)}", "bad"), due))
-                rows.append(row(f"   {market_wording.value(market, [item])} overdue"))
+                rows.append(row(f"   {in_assets(market.money, by_asset([item]))} overdue"))
     for total in owed.totals:
         if total.outcome in harms and len(rows) < 2 * limit:
             mark, style = ("!", "warn") if total.outcome == "late" else ("✗", "bad")

@@ -63,6 +63,7 @@ def fitting(wordings: Iterable[str], width: int) -> str:
     return cells(text, width)
 
 
+@lru_cache(maxsize=2048)  # Most rows recur in the next frame, and measuring symbols is slow.
 def length_of(line: Row) -> int:
     """The number of terminal cells that a row takes."""
     return cell_len("".join([text for text, _ in line]))

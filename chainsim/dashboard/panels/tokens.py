@@ -64,9 +64,7 @@ def tokens(scene: Scene, width: int, height: int) -> list[Row]:
 
 def _freeze_rows(scene: Scene, width: int) -> list[Row]:
     """A row with the parties whose assets are frozen, wholly or in part; none without a freeze."""
-    books, owner = scene.market.books, scene.market.table.owner
-    ids = {party or owner(account) for account, party in books.full_freezes}
-    ids.update(owner(account) for (account, _), orders in books.orders.items() if orders)
+    ids = scene.market.frozen_parties
     if not ids:
         return []
     label = " under a freeze: "  # "frozen" alone is the word for a paused validator
@@ -98,7 +96,7 @@ def _table_rows(scene: Scene, width: int) -> list[Row]:
     table = []
     groups = scene.register.groups
     for name in groups:
-        _, outstanding, _, *others = figures_of(scene, name, groups[name])
+        outstanding, *others = figures_of(scene, groups[name])
         line = [span(name, "lead"), span(outstanding)]
         if cap := scene.register.programme.cap:
             used = sum(token.cap_used.minor for token in groups[name] if token.cap_used)

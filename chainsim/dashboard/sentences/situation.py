@@ -6,7 +6,9 @@ proposed content of the block, so an equivocating leader makes several. ``info.s
 template, and replaces PBFT's terms by those of the run's protocol.
 """
 
+import datetime
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Final
 
 from chainsim.dashboard.model.ballots import COMMITTED, Ballot
@@ -15,10 +17,12 @@ from chainsim.dashboard.model.scene import Scene, most_common_view
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
 from chainsim.dashboard.sentences.view_causes import view_change_cause
 from chainsim.results.history.service.censors import KeptOut
+from chainsim.support.text.moments import Clock
 from chainsim.support.text.names import NODES_NAMED, fit_names
 from chainsim.support.text.prose import join_with_and, spell_count
 from chainsim.support.text.quantities import plural, seconds
 from consensus.types import NodeId
+from scenarios.derived_facts import LONG_RUN_US
 
 LIST_CELLS: Final = 30
 """The width to which a long list of validators is shortened."""
@@ -30,6 +34,20 @@ def names_of(scene: Scene, ids: Sequence[NodeId]) -> str:
     """Lists validators by name. A long list ends with the number of those that don't fit."""
     names = [scene.info.name(id_) for id_ in ids]
     return join_with_and(names) if len(names) <= NODES_NAMED else fit_names(names, LIST_CELLS)
+
+
+def short_time(scene: Scene, at_us: int) -> str:
+    """A time to the minute, with its day unless that is today; a short run shows seconds."""
+    return _short_time(scene.info.clock, at_us, scene.today, scene.info.duration_us <= LONG_RUN_US)
+
+
+@lru_cache(maxsize=512)  # A time stays in its list for many frames.
+def _short_time(clock: Clock, at_us: int, today: datetime.date | None, has_seconds: bool) -> str:
+    if (moment := clock.moment(at_us)) is None:
+        return clock.time(at_us)
+    if moment.date() != today:
+        return f"{moment:%m-%d %H:%M}"
+    return f"{moment:%H:%M:%S}" if has_seconds else f"{moment:%H:%M}"
 
 
 def time_words(scene: Scene, at_us: int) -> str:

@@ -7,6 +7,7 @@ minor units, such as cents.
 
 import re
 from collections.abc import Callable
+from decimal import Decimal
 from typing import Any, Final
 
 from chainsim.dashboard.model.facts import RunInfo
@@ -158,6 +159,16 @@ def short_number(minor: int, asset: str, units: Units) -> str:
 def short_amount(minor: int, asset: str, units: Units) -> str:
     """A quantity with its unit: ``1.50m USD`` or ``60,000 oz``."""
     return f"{short_number(minor, asset, units)} {short_unit(asset, units)}"
+
+
+def named_amount(minor: int, asset: str, units: Units) -> str:
+    """Like ``short_amount``, but with the name of a token: ``60,000 oz GOLD``."""
+    return short_amount(minor, asset, units) + (f" {asset}" if asset in units.series else "")
+
+
+def short_price(price: Decimal) -> str:
+    """A price with two decimals or, below 1, with four significant digits."""
+    return f"{price:,.2f}" if price >= 1 else f"{price:.4g}"
 
 
 def in_whole_units(minor: int, asset: str, units: Units) -> int:

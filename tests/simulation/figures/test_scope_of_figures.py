@@ -109,9 +109,9 @@ def test_a_payment_is_due_from_the_first_moment_of_its_wait():
     app = App(live(load_text(market(*steps))), 1_000)
     until(app.run, 5_500_000)
     text = " ".join(screen(in_view(app, "market"), 100, 40).split())
-    assert "1.00 USD settled of 21.00 USD due so far" in text
-    assert "due 20.00 USD ash to oak since 00:00:05" in text
-    assert "next 300.00 USD" in text
+    assert "so far 1 on time (1.00 USD)" in text
+    assert "now 20 USD ash to oak" in text
+    assert "00:00:08 300 USD ash to oak" in text
 
 
 @pytest.mark.parametrize(

@@ -152,4 +152,4 @@ def test_the_dashboard_shows_the_only_currency_of_business_from_the_start():
     market = app.scene().market
     assert (market.currency, market.parties["c"].cash) == ("INR", 900_000)
     finish(app.run)
-    assert app.scene().market.day.settled[-1] == 500_000
+    assert app.scene().market.standing["on_time"]["INR"].value == 500_000

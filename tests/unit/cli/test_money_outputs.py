@@ -13,7 +13,7 @@ import chainsim as api
 from chainsim.dashboard.app import App
 from chainsim.support.exit_codes import Refused
 from tests.unit.cli.conftest import ROOT
-from tests.unit.dashboard.support import finish, live, note, screen, tile
+from tests.unit.dashboard.support import finish, live, market_text, screen, tile
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
@@ -162,4 +162,4 @@ def test_small_dashboard_shows_both_failed_and_late_money(outage):
     app = App(live(outage.scenario), None)
     finish(app.run)
     assert tile(screen(app, 80, 24), "money") == "SAFE; 700 JPY failed"
-    assert note(app, "EARLIER").startswith("950.25 EUR missed")
+    assert " 950.25 EUR missed" in market_text(app)

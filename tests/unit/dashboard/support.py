@@ -166,10 +166,9 @@ def label(text: str, name: str) -> str:
 
 
 def note(app: App, name: str, size: tuple[int, int] = (80, 24)) -> str:
-    """The note with this label, from the view that has it. The shown view stays the same."""
+    """The note with this label, from the consensus view. The shown view stays the same."""
     before = app.tab
-    view: Tab = "market" if name in ("MONEY", "EARLIER") else "consensus"
-    text = screen(in_view(app, view), *size)
+    text = screen(in_view(app, "consensus"), *size)
     in_view(app, before)
     return label(text, name)
 
@@ -214,16 +213,24 @@ def validator_rows(text: str) -> dict[str, tuple[str, str]]:
 
 
 def box(text: str, title: str) -> list[str]:
-    """The lines of a lower box of the opening view, with single spaces."""
+    """The lines of a box of the opening or market view, with single spaces."""
     lines = text.splitlines()
     first, found = next(
         (place, found)
         for place, line in enumerate(lines)
-        if (found := re.search(f"[├┬] {title} [^┬┤]*", line))
+        if (found := re.search(f"[╭├┬] {title} [^┬┤╮]*", line))
     )
     inside = takewhile(lambda line: line.startswith("│"), lines[first + 1 :])
     cut = (" ".join(line[found.start() + 1 : found.end()].split()) for line in inside)
     return [line for line in cut if line]
+
+
+def market_text(app: App, size: tuple[int, int] = (80, 24)) -> str:
+    """The market view as one line, with single spaces. The shown view stays the same."""
+    before = app.tab
+    text = screen(in_view(app, "market"), *size)
+    in_view(app, before)
+    return " ".join(text.split())
 
 
 def table_row(text: str, name: str) -> list[str]:

@@ -1,5 +1,6 @@
 """The automatic pace, on a wall clock that the tests advance."""
 
+import re
 from collections import Counter
 
 import pytest
@@ -23,7 +24,7 @@ def test_week_passes_in_three_minutes_with_the_same_digest(monkeypatch: pytest.M
         app.tick(EVER_NS)
         ticks[app.player.stretch] += 1
         if ticks.total() == 3 * TICKS_PER_S:
-            assert "Bank A to Exchange  settled" in screen(app, 80, 24)
+            assert re.search("✓ .* Bank A to Exchange ", screen(app, 80, 24))
     for event in ("an auction settles", "a coupon is paid", "a large settlement", "a fault begins"):
         assert ticks[f"slow: {event}"] >= 3 * TICKS_PER_S
     assert app.run.result is not None

@@ -202,11 +202,11 @@ def test_verbs_join_the_running_simulation_as_if_the_file_had_them() -> None:
     command(app, "pay 1 USD from mallory to bank-a", 100_000)
     command(app, f"{SPLIT}; sell 100 USD BOND from bank-a to bank-b for 99 USD")
     command(app, PAY)
-    assert "next 10.00 USD Bank A to Bank B" in drawn(app)
+    assert " 10 USD Bank A to Bank B" in drawn(app)
     saved = App(live(app.run.scenario), 1_000)
     for each in (app, saved):
         until(each.run, 9_000_000)
-    assert "WAITING 10.00 USD Bank A to Bank B due 03-02 00:00" in drawn(app)
+    assert "WAITING 10 USD Bank A to Bank B due 03-02 00:00" in drawn(app)
     assert drawn(app) == drawn(in_view(saved, "market"))
     for each in (app, saved):
         command(each, "heal")
@@ -216,9 +216,9 @@ def test_verbs_join_the_running_simulation_as_if_the_file_had_them() -> None:
 
 
 def drawn(app: App) -> str:
-    """A large frame as one line, down to the parties; a saved run has no typed receipts."""
+    """A large frame as one line, without its foot; a saved run has no typed receipts."""
     app.player.playing = False
-    return " ".join(screen(app, 100, 90).partition("─ The day")[0].split())
+    return " ".join(" ".join(screen(app, 100, 90).splitlines()[:-12]).split())
 
 
 @pytest.mark.parametrize("at_us", [500_000, 1_500_000, 3_000_000])
@@ -237,11 +237,11 @@ def test_the_first_frames_show_running_validators_seconds_and_no_rate() -> None:
         until(app.run, at_us)
         assert "under 1/h" not in screen(app, 160, 45)
     press(in_view(app, "market"), *"g3", "enter")
-    assert "00:00:02 100,000.00 USD trade" in drawn(app)
+    assert "00:00:02 ✓ 100,000 USD Bank" in drawn(app)
 
 
-def test_a_small_payment_leads_the_activity_of_a_short_run() -> None:
-    assert "─ 00:00:05 10.00 USD Bank A to Bank B" in command(
+def test_a_small_payment_leads_the_latest_deals() -> None:
+    assert "┤ │ 00:00:05 ✓ 10 USD Bank A to Bank B" in command(
         in_view(market(5_000_000), "market"), PAY, 1_000_000
     )
 

@@ -15,8 +15,8 @@ from tests.unit.dashboard.support import (
     box,
     finish,
     in_view,
-    label,
     live,
+    market_text,
     note,
     screen,
     small,
@@ -110,11 +110,10 @@ def test_money_line_reports_payments_made_later_than_planned() -> None:
     app = App(live(friday()), 1_000)
     until(app.run, 800_000_000)
     assert tile(screen(app, 80, 24), "money") == "SAFE; 31,250 PKR waiting"
-    app.press("tab")
-    assert label(screen(app, 80, 24), "MONEY") == "31,250.00 PKR waiting"
+    assert "─ 31,250.00 PKR waiting " in market_text(app)
     finish(app.run)
     assert tile(screen(app, 80, 24), "money") == "SAFE; nothing overdue"
-    assert note(app, "EARLIER") == ("31,250.00 PKR was delayed by 9 min, but met its deadline")
+    assert "31,250.00 PKR was delayed by 9 min, but met its deadline" in market_text(app)
 
 
 @pytest.mark.slow

@@ -3,12 +3,10 @@
 from pathlib import Path
 
 import pytest
-from msgspec.structs import replace
 
 from chainsim.dashboard.actions import scenario_file
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model import readings
-from chainsim.dashboard.panels.market import due
 from chainsim.results.figures.money.running import LOOK_AHEAD
 from chainsim.results.figures.money.totals import summarise_settlements
 from chainsim.runs.build import build
@@ -21,8 +19,8 @@ from tests.unit.dashboard.support import (
     finish,
     in_view,
     karachi_down,
-    label,
     live,
+    market_text,
     screen,
     until,
 )
@@ -88,22 +86,14 @@ def test_large_run_is_measured_over_several_frames(monkeypatch: pytest.MonkeyPat
     assert scenes[-1].reading.money.totals == at_once.reading.money.totals
 
 
-def test_activity_counts_the_recent_transactions_that_do_not_fit() -> None:
-    app = App(live(), 1_000)
-    press(app, "tab")
-    until(app.run, 2_200_000)
-    assert " more since " in screen(app, 80, 20)
-    assert "; largest first" in screen(app, 80, 20)
-
-
 @pytest.mark.parametrize(("key", "state"), [("c", "down"), ("i", "cut off")])
 def test_fault_keys_act_on_the_selected_party(key: str, state: str) -> None:
     app = App(live(), 1_000)
     until(app.run, 50_000)
     press(app, "tab", "down", key)
     until(app.run, 100_000)
-    client, party = next(iter(app.scene().market.parties.items()))
-    assert (client, party.absence) == (app.scene().party, state)
+    party = app.scene().holders[0]
+    assert (party.client, party.absence) == (app.scene().party, state)
     press(app, key)
     until(app.run, 200_000)
     assert not any(party.absence for party in app.scene().market.parties.values())
@@ -111,9 +101,7 @@ def test_fault_keys_act_on_the_selected_party(key: str, state: str) -> None:
 
 def test_crash_of_a_city_is_saved_with_the_same_digest_and_amounts(tmp_path: Path) -> None:
     app = karachi_down()
-    assert label(screen(app, 80, 24), "MONEY") == (
-        "90.66 million PKR overdue; 13.63 billion PKR waiting"
-    )
+    assert " 90.66 million PKR overdue; 13.63 billion PKR waiting " in market_text(app)
     assert_totals_match_the_whole_table(app)
     press(app, "f", "2")
     until(app.run, 89 * HOUR_US)
@@ -131,24 +119,3 @@ def test_next_event_stops_at_the_opening_of_an_auction() -> None:
     app.tick(EVER_NS)
     assert "auction pib-51 is open" in screen(app, 80, 24)
     assert app.scene().footer.endswith("an auction opens")
-
-
-def test_day_says_why_its_gauge_omits_a_payment_that_is_under_way() -> None:
-    app = App(live(), 1_000)
-    press(app, "tab")
-    until(app.run, 2_010_000)
-    assert ") under way" in screen(app, 200, 60)
-
-
-def test_due_panel_calls_neither_a_past_step_nor_a_distant_one_next() -> None:
-    settings = ["consensus.signatures=fast", "workload[0].arrivals=even"]
-    app = App(live(load("programme", settings)), 1_000)
-    until(app.run, 8_200_000)
-    old = app.scene().market
-    until(app.run, 10_700_000)
-    # While a long plan runs, one reading of the market serves many frames.
-    scene = replace(app.scene(), read_market=lambda: old)
-    lines = ["".join(text for text, _ in row).split() for row in due(scene, 120, 20)]
-    assert min(words[-1] for words in lines if words[0] == "next") == "00:00:11"
-    labels = ["".join(text for text, _ in row).split()[0] for row in due(app.scene(), 120, 3)]
-    assert labels[-2:] == ["next", "later"]

@@ -174,10 +174,9 @@ def test_header_says_that_the_duration_was_extended() -> None:
     assert "until 2027-03-01 00:45:00 (extended by --live)" in screen(app, 200, 60)
 
 
-def test_totals_of_the_whole_run_begin_with_the_cash_and_not_a_commodity() -> None:
+def test_totals_of_the_whole_run_are_those_of_the_cash_and_not_of_a_commodity() -> None:
     app = in_view(App(live(market()), 1_000), "market")
     until(app.run, 6 * SECOND_US)
     shown = screen(app, 200, 60)
-    [total] = re.findall(r"whole run: \d+ on time \((.*?)\)", shown)
+    [total] = re.findall(r"so far \d+ on time \((.*?)\)", shown)
     assert total.endswith("USD")
-    assert "also: 1 on time (60,000.000 fine ounces of GOLD)" in shown

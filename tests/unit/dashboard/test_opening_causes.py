@@ -93,7 +93,7 @@ def test_finished_run_says_what_it_warns_of() -> None:
     history = " ".join(box(screen(app, 200, 60), "history"))
     assert "cb had no service" in history
     assert "what might have escaped a delayed order" in history
-    text = screen(in_view(app, "market"), 80, 24)
+    text = screen(in_view(app, "consensus"), 80, 24)
     assert text.count(" RESULT ") == 1
     assert label(text, "DETAIL").startswith("no violation found, exit code 0")
 

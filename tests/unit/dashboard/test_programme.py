@@ -100,14 +100,16 @@ def test_each_deal_and_refusal_takes_one_line() -> None:
 
 
 def test_a_class_counts_each_holder_once_and_adds_no_different_commodities() -> None:
-    text = screen(in_view(market(bills=18), "market"), 80, 50)
-    assert cells_after(text, "bill, 18 series") == ["400 USD", "40.00 %", "2", "25.00 %", "99 USD"]
-    assert cells_after(text, "commodity, 2 series") == ["mixed units", "20.00 %", "1", "-", "none"]
-    assert cells_after(text, "ash") == ["PK", "602", "300", "1 series"]
+    assert box(screen(market(bills=18), 200, 60), "tokens")[1:] == [
+        "bill 400 USD 40.0 % 2 25.00 % 99 USD",
+        "commodity mixed units 20.0 % 1 - none",
+    ]
 
 
-def test_market_view_shows_the_holdings_of_the_selected_party() -> None:
-    assert "holds 100 USD B0, 200 USD B1, 2 oz GOLD" in screen(in_view(market(), "market"), 80, 24)
+def test_market_view_shows_the_shares_and_holdings_of_the_selected_party() -> None:
+    first, *_, note = box(screen(in_view(market(), "market"), 160, 48), "holders")
+    assert first == "▸ash 602 494 67 % 100 % 100 % -298"
+    assert note == "ash holds 100 USD B0, 200 USD B1, 2 oz GOLD"
 
 
 def test_holdings_after_a_fork_are_those_of_the_measured_branch() -> None:
@@ -115,8 +117,8 @@ def test_holdings_after_a_fork_are_those_of_the_measured_branch() -> None:
     finish(app.run)
     assert " buys " not in screen(app, 200, 60)
     text = screen(in_view(app, "market"), 200, 60)
-    assert "Programme on branch A" in text
-    assert cells_after(text.partition("Programme on")[2], "Elm")[:2] == ["1.01m", "1.00m"]
+    assert "as on branch A" in box(text, "holders")
+    assert re.search(r"Elm +1.01m +1.00m ", text)
 
 
 def test_rewinding_takes_back_tokens_and_deals() -> None:
@@ -135,11 +137,6 @@ def test_panels_keep_their_place_when_the_prompt_opens(size: tuple[int, int]) ->
     press(app, ":")
     above = screen(app, *size).partition("─ Examples")[0].splitlines()
     assert above[1:] == before[1 : len(above)]
-
-
-def test_time_axis_covers_what_has_been_played() -> None:
-    text = screen(in_view(market(), "market"), 120, 60)
-    assert re.search("due, not settled +00:00:30\n", text)
 
 
 def test_verbs_that_only_follow_each_other_have_no_offered_rate() -> None:

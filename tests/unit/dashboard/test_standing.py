@@ -1,5 +1,7 @@
 """Both views and the summary give a settlement the same state."""
 
+import re
+
 import pytest
 
 from chainsim.dashboard.app import App
@@ -12,7 +14,6 @@ from tests.unit.dashboard.support import (
     box,
     finish,
     in_view,
-    label,
     live,
     screen,
     tile,
@@ -43,14 +44,13 @@ def at(text: str, hour: float) -> App:
 def test_both_views_and_the_summary_on_quitting_agree(hour, state, column) -> None:
     app = at(TOO_SHORT + PAYMENT.format("23:00", 1), hour)
     shown = screen(in_view(app, "market"), 200, 60)
-    assert "100.00 EUR" in (line := label(shown, "EARLIER" if state == "late" else "MONEY"))
-    assert state in line
+    assert re.search(f"─ 100.00 EUR [^─]*{state}", shown)
     assert "queued" not in shown or state == "late"
     for view in ("market", "consensus"):
         shown = screen(in_view(app, view), 200, 60)
         assert f"1 {state} (100.00 EUR)" in shown
         assert "failed" not in shown
-        assert ("day extended" in shown) == (hour == 17.25)
+        assert (" extended" in shown) == (hour == 17.25)
     opening = screen(in_view(app, "overview"), 80, 24)
     if state == "late":
         assert "in total = 100 EUR settled late so far" in box(opening, "history")
@@ -64,7 +64,7 @@ def test_payment_is_due_at_the_end_of_the_extension_while_the_day_is_extended() 
     app = at(EXTENDED, 17.5)
     shown = screen(app, 80, 24)
     assert "the day is extended, at most until 20:00" in shown
-    assert "  due 20:00, waits for Primary Dealer One (down)" in shown
+    assert " due 20:00, waits for Primary Dealer One (down)" in shown
     pace = AutoPace(app.run)
     pace.forget()
     assert pace.stretch(0).speed != CLOSED
@@ -80,15 +80,16 @@ def test_finished_run_shows_the_states_of_its_summary(end, state) -> None:
     screen(app, 80, 24)
     assert finish(app.run).money.count(state) == 1
     shown = screen(app, 200, 60)
-    assert label(shown, state.upper()).startswith("100.00 EUR")
-    assert state in label(shown, "MONEY")
-    assert f"whole run: 1 {state} (100.00 EUR)" in shown
+    assert box(shown, "due")[0].startswith(f"{state.upper()} 100 EUR ")
+    assert re.search(f"due ─+ 100.00 EUR .*{state}", shown)
 
 
-@pytest.mark.parametrize("count", [1, 5, 15, 20])
+@pytest.mark.parametrize("count", [2, 12])
 def test_small_screen_lists_overdue_payments_before_larger_waiting_ones(count: int) -> None:
     steps = PAYMENT.format("16:31", 1) * (count - 1) + PAYMENT.format("17:10", 150) * 5
-    shown = screen(at(TOO_SHORT + steps, 17.75), 80, 24)
-    assert shown.count("OVERDUE") == min(count, 12)
-    assert ("8 more overdue (8.00 EUR), 5 more waiting (750.00 EUR)" in shown) == (count == 20)
-    assert "▸" in shown
+    app = at(TOO_SHORT + steps, 17.75)
+    shown = screen(app, 80, 24)
+    assert f" {count + 99}.00 EUR overdue; 750.00 EUR waiting " in shown
+    assert f"↓ {count + 5 - len(re.findall('OVERDUE|WAITING +1', shown))} more" in shown
+    states = re.findall("(OVERDUE|WAITING) +1", screen(app, 200, 60))
+    assert states == ["OVERDUE"] * count + ["WAITING"] * 5

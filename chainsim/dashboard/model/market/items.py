@@ -52,6 +52,14 @@ class Item(NamedTuple):
         return self.ended_us is None and any(row.outcome in FAILURES for row in self.rows)
 
     @property
+    def prepares_trade(self) -> bool:
+        """Whether the item is an unrefused step towards a trade, which has an item of its own."""
+        step = self.step
+        if self.rows or step is None or step.type not in ("DVP_PROPOSE", "DVP_ACCEPT"):
+            return False
+        return step.succeeded or self.ended_us is None
+
+    @property
     def is_routine(self) -> bool:
         """Whether the item is routine, so that the dashboard lists it only while it is delayed."""
         step = self.step

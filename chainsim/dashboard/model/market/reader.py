@@ -13,7 +13,6 @@ import msgspec
 
 from chainsim.checks.money.books import Books
 from chainsim.dashboard.model.live_run import LiveRun
-from chainsim.dashboard.model.market.day import Day, Days
 from chainsim.dashboard.model.market.items import Item, items_of_rows, items_of_steps
 from chainsim.dashboard.model.market.parties import Party, read_parties
 from chainsim.dashboard.model.market.standing import Standing, blocked_rows, value_by_state
@@ -29,8 +28,9 @@ from chainsim.support.text.subjects import DEFINING, Subjects
 from consensus.types import NodeId
 from scenarios.plan.order import body_of
 
-MIN_KEPT: Final = 100
-"""The number of finished payments that are kept for display even if they are not recent."""
+MAX_NAME_LENGTH: Final = 40
+KEPT: Final = 100
+"""The number of finished payments that are kept for display."""
 
 
 class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
@@ -38,16 +38,13 @@ class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
 
     ended: list[Item]
     """The latest items that settled, failed or were executed, the newest first."""
-    recent_us: int
-    """``ended`` has every item that ended since this time, but only some of the older ones."""
     held: list[Item]
     """The items that have waited longer than is normal: overdue ones first, then by size."""
     under_way: list[Item]
     upcoming: list[Item]
     parties: Mapping[NodeId, Party]
-    day: Day
     currency: str
-    """The currency of ``parties`` and ``day``: the only one in use, or else the home currency."""
+    """The currency of ``parties``: the only one in use, or else the home currency."""
     money: Settlements
     """The totals of all settlements so far. ``standing`` splits them by state."""
     standing: Standing
@@ -75,16 +72,25 @@ class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
         """The transaction type of each order of an authority that is overdue."""
         return [item.overdue_order for item in self.held if item.overdue_order]
 
+    @property
+    def frozen_parties(self) -> set[str]:
+        """The parties whose assets an authority has frozen, wholly or in part."""
+        books, owner = self.books, self.table.owner
+        ids = {party or owner(account) for account, party in books.full_freezes}
+        ids.update(owner(account) for (account, _), orders in books.orders.items() if orders)
+        return ids
+
     def name(self, party: str) -> str:
-        """A party's name as in the report."""
-        return self.names.get(party, party)
+        """A party's name as in the report, or its id if that name would fill a whole box."""
+        name = self.names.get(party, party)
+        return name if len(name) <= MAX_NAME_LENGTH else party
 
 
 class MarketReader:
     """Reads a ``Market`` from a live run. A run that is rewound needs a new reader."""
 
     def __init__(self, run: LiveRun) -> None:
-        simulation, info = run.simulation, run.model.info
+        simulation = run.simulation
         measurement = simulation.measurement
         self.source: Final = measurement.settlements, len(simulation.plan)
         """Identifies the execution and plan that this reader follows, to tell when it is stale."""
@@ -92,13 +98,10 @@ class MarketReader:
         requests = measurement.requests(run.now_us)
         self._table: Final = RunningTable(measurement.settlements, measurement.log, requests)
         self._valuation: Final = Valuation(run.scenario, simulation.genesis)
-        # Unless days take 24 hours, the chart treats the whole run as one day.
-        day_us = info.clock.day_us if info.clock.is_real else info.duration_us + 1
         self._currency = self._valuation.home
         if len(simulation.genesis.currencies) > 1:
             planned = measurement.settlements.read(requests, is_idle=False)
             self._currency = planned.sole_currency or self._currency
-        self._days: Final = Days(day_us, self._currency, is_short=info.is_short)
         self._is_late = False
         self._is_delayed = False
         # An upcoming step may refer to an auction or a series that is not on the ledger yet.
@@ -106,7 +109,7 @@ class MarketReader:
         for step in requests.planned:
             if step.plan and step.type in DEFINING:
                 self._subjects.learn(body_of(step.plan))
-        self._finished: Final[deque[Item]] = deque()
+        self._finished: Final[deque[Item]] = deque(maxlen=KEPT)
         self._blocked: Final[list[tuple[str, Sum]]] = []
         """The asset and value of each finished payment that an authority's order stopped."""
         self._market: Market | None = None
@@ -139,9 +142,7 @@ class MarketReader:
         finished = list(items_of_rows(finished_rows, steps, self._valuation))
         items = list(items_of_rows(table.rows, steps, self._valuation))
         items += items_of_steps(steps, (*finished, *items), now_us - table.normal_wait.at(now_us))
-        # The current interval of the day's chart and the two before it count as recent.
-        recent_us = max(0, now_us // self._days.interval_us - 2) * self._days.interval_us
-        self._update_finished(finished, recent_us)
+        self._finished.extend(sorted(finished, key=_ended_us))
         ended, held, under_way, upcoming = [], [], [], []
         for item in items:
             waited_us = 0 if item.planned_us is None else now_us - item.planned_us
@@ -161,13 +162,11 @@ class MarketReader:
         shown = [*self._finished, *(item for item in ended if not item.is_routine)]
         return Market(
             ended=sorted(shown, key=_ended_us, reverse=True),
-            recent_us=recent_us,
             held=sorted(held, key=lambda item: (not item.is_overdue, -item.worth)),
             under_way=sorted(under_way, key=lambda item: -item.worth),
             upcoming=sorted(upcoming, key=lambda item: (item.planned_us is None, item.planned_us)),
             parties=read_parties(run, suite.audit.books, table, held, self._currency),
             currency=self._currency,
-            day=self._days.today(min(now_us, run.scenario.duration - 1), ended + held + under_way),
             money=money,
             standing=value_by_state(money, held, blocked, is_over=run.over),
             is_late=self._is_late,
@@ -190,7 +189,6 @@ class MarketReader:
         # the result's own table, which agrees with the summary.
         self._finished.clear()
         self._blocked.clear()
-        self._days.clear()
         tables = result.measures.tables
         steps = dict(enumerate(tables.requests.planned))
         return Update([], tables.settlements, steps, result.money)
@@ -203,13 +201,6 @@ class MarketReader:
             if is_real or row.is_owed:
                 self._is_late |= row.outcome == "late"
                 self._is_delayed |= row.is_delayed
-
-    def _update_finished(self, finished: list[Item], recent_us: int) -> None:
-        """Counts newly finished payments, and forgets those that are too old to be shown."""
-        self._days.add(finished)
-        self._finished.extend(sorted(finished, key=_ended_us))
-        while len(self._finished) > MIN_KEPT and _ended_us(self._finished[0]) < recent_us:
-            self._finished.popleft()
 
 
 def _extended_until_us(table: SettlementTable) -> int | None:

@@ -5,10 +5,10 @@ each settlement. An item that moves no value, such as a bid, has only a ``step``
 transaction. A ``Market`` is the state of the market at the moment that is shown.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final
 
-from chainsim.dashboard.model.market.items import Item, by_asset
+from chainsim.dashboard.model.market.items import Item
 from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.market.standing import State
 from chainsim.report.wording.settlements import money as wording
@@ -40,11 +40,6 @@ LABELS: Final[dict[State, str]] = {
 }
 
 
-def value(market: Market, items: Iterable[Item]) -> str:
-    """The rounded value of some items; empty if they move none."""
-    return wording.in_assets(market.money, by_asset(items))
-
-
 def harm(market: Market) -> str:
     """Sums up the value that is overdue, has failed, waits or was blocked; else empty."""
     states: list[State] = ["overdue", "failed", "held", "blocked"]
@@ -57,10 +52,10 @@ def order_noun(types: Sequence[str]) -> str:
     return NOUNS.get(types[0], "order") if len(types) == 1 else "order"
 
 
-def totals(market: Market, asset: str, *, is_exact: bool) -> Iterator[str]:
+def totals(market: Market, asset: str, *, is_exact: bool, with_open: bool = True) -> Iterator[str]:
     """Yields a phrase for each state that has settlements in an asset: ``2 late (5.00 EUR)``."""
     for state, sums in market.standing.items():
-        if part := sums.get(asset):
+        if (part := sums.get(asset)) and (with_open or state != "open"):
             worth = wording.value(market.money, part, asset, is_exact=is_exact)
             label = on_time(market.money.details) if state == "on_time" else LABELS[state]
             yield f"{part.count:,} {label} ({worth})"
@@ -85,16 +80,15 @@ def subject(market: Market, item: Item) -> str:
     return row_wording.subject(summarise(item.rows, market.table.clock.day_us).totals[0])
 
 
-def _side_names(market: Market, item: Item, side: int) -> str:
+def side_names(market: Market, item: Item, side: int) -> str:
     """Names an item's payers (side 0) or payees (side 1)."""
-    accounts = (row.sides(account)[side] for row in item.rows for account in row.amounts)
-    return join_with_and(
-        first_few(market.name(market.table.owner(account)) for account in accounts)
-    )
+    accounts = [row.sides(account)[side] for row in item.rows for account in row.amounts]
+    names = [market.name(market.table.owner(account)) for account in accounts]
+    return names[0] if len(names) == 1 else join_with_and(first_few(names))
 
 
 def _payers_to_payees(market: Market, item: Item) -> str:
-    return " to ".join(filter(None, (_side_names(market, item, 0), _side_names(market, item, 1))))
+    return " to ".join(filter(None, (side_names(market, item, 0), side_names(market, item, 1))))
 
 
 def _describe_step(market: Market, step: RequestRow) -> str:
@@ -122,11 +116,12 @@ def result(market: Market, item: Item) -> tuple[str, str]:
             return "not in the chain", "warn"
         if item.step.reason == NEEDLESS:
             return ("withdrawn" if _is_vote_of_admission(item.step) else "not needed"), "dim"
-        refusal = f"refused ({item.step.code or item.step.reason})"
+        reason = item.step.code or item.step.reason
+        refusal = f"refused: {REFUSALS.get(reason, reason)}"
         return ("accepted", "ok") if item.step.succeeded else (refusal, "bad")
     row = item.rows[0]
     if row.settled_us is None:
-        payers = f" for {_side_names(market, item, 0)}" if row.kind == "allotment" else ""
+        payers = f" for {side_names(market, item, 0)}" if row.kind == "allotment" else ""
         return (
             f"{OUTCOME_LABELS[row.outcome]}{payers}: {REFUSALS.get(row.reason, row.reason)}",
             "bad",
@@ -150,7 +145,7 @@ def describe_obstacle(market: Market, item: Item) -> str:
             f"refused ({attempt.code})" if attempt and attempt.code else "no attempt is under way"
         )
     if step.succeeded and item.rows[0].kind == "payment":
-        return f"queued until {_side_names(market, item, 0)} can pay"
+        return f"queued until {side_names(market, item, 0)} can pay"
     if step.succeeded:
         return "accepted, not yet settled"
     if step.is_faked:
