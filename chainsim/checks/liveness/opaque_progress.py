@@ -43,7 +43,6 @@ ROUNDS: Final = 4
 decision, and one spare."""
 RETRIES: Final = 3
 """Client retransmissions in the bound: one finds the leader, one the reply, and one is spare."""
-_NO_NEW_BLOCK: Final = "no block was decided once the cluster was stable"
 
 
 class OpaqueLiveness(Liveness):
@@ -145,12 +144,14 @@ class OpaqueLiveness(Liveness):
 
     def _lag_excuse(self, quorum: Quorum) -> str:
         """The reason why members of a stable quorum needn't catch up; empty if they must."""
-        cluster = self.cluster
-        if not self.context.honest.issuperset(cluster.connectivity.committee.ids):
+        if self._has_byzantine_member():
             return "a Byzantine validator may withhold decisions"
-        if self._announced_us(quorum, cluster.top - 1) is None:
-            return _NO_NEW_BLOCK
+        if self._announced_us(quorum, self.cluster.top - 1) is None:
+            return "no block was decided once the cluster was stable"
         return ""
+
+    def _has_byzantine_member(self) -> bool:
+        return not self.context.honest.issuperset(self.cluster.connectivity.committee.ids)
 
     def _announced_us(self, quorum: Quorum, height: int) -> int | None:
         """The time from which a laggard at ``height`` must be told of the blocks that it lacks.
@@ -168,8 +169,9 @@ class OpaqueLiveness(Liveness):
 
     def needs_new_block(self, node: NodeId) -> bool:
         quorum = self._stability.quorum()
-        is_stable = not self._stability.obstacle(quorum, node)
-        return is_stable and self._lag_excuse(quorum) == _NO_NEW_BLOCK
+        if self._stability.obstacle(quorum, node) or self._has_byzantine_member():
+            return False
+        return self._announced_us(quorum, self.cluster.top - 1) is None
 
     def is_decided(self, now_us: int) -> bool:
         self._next_due_us = 0  # forces the base class to check all deadlines again
