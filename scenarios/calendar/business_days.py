@@ -15,7 +15,7 @@ the ``market`` workload.
 
 import datetime
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
 from nodes.ledger.conventions.calendar import (
@@ -32,6 +32,10 @@ LAST_DAY: Final = datetime.date(9998, 12, 31)
 _MAX_DAYS: Final = 10**9
 """A cap on day numbers, which bounds the search for a date. Only very short compressed days reach
 it."""
+
+DailyPeriods = Callable[[int, int], Iterable[tuple[int, int]]]
+"""Gives the start and the end of the periods between two times, such as the opening hours. They
+take the same share of every business day, and nothing of other days."""
 
 
 class DayGrid:
@@ -79,6 +83,24 @@ class DayGrid:
     def within(self, from_us: int, until_us: int) -> int:
         """The length of the part of a period that belongs to business days; here, all of it."""
         return until_us - from_us
+
+    def daily_total_us(self, periods: DailyPeriods, from_us: int, until_us: int) -> int:
+        """The total length of ``periods`` between two times. The days after the listed openings
+        are all alike, so only one of them is measured, and a millennium costs as much as a week."""
+
+        def measured_us(from_us: int, until_us: int) -> int:
+            return sum(end_us - start_us for start_us, end_us in periods(from_us, until_us))
+
+        if until_us - from_us <= self.day_us:
+            return measured_us(from_us, until_us)
+        # The days from ``first`` up to, but without, ``last`` are whole and alike.
+        first = max(self.number_at(from_us) + 1, len(self.openings_us) - 1)
+        last = self.number_at(until_us)
+        if last <= first:
+            return measured_us(from_us, until_us)
+        first_us, last_us = self.span_us(first)[0], self.span_us(last)[0]
+        whole_us = (last - first) * measured_us(first_us, self.end_of(first))
+        return measured_us(from_us, first_us) + whole_us + measured_us(last_us, until_us)
 
 
 class Timetable(DayGrid):

@@ -80,7 +80,7 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
 
     def within(self, from_us: int, until_us: int) -> int:
         """The time for which the market is open between two times."""
-        return total_us(self.periods(from_us, until_us))
+        return self._day_grid.daily_total_us(self.periods, from_us, until_us)
 
     @cached_property
     def _times_us(self) -> tuple[int, int]:

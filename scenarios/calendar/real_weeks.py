@@ -58,7 +58,7 @@ class RealWeeks(Timetable):
 
     def within(self, from_us: int, until_us: int) -> int:
         """The total business time between two times."""
-        return sum(end_us - start_us for start_us, end_us in self.periods(from_us, until_us))
+        return self.daily_total_us(self.periods, from_us, until_us)
 
     def day_at(self, at_us: int) -> tuple[datetime.date, int, int]:
         """The date, start and length of the calendar day at ``at_us``, even if it is closed."""
