@@ -9,6 +9,7 @@ from chainsim.support.exit_codes import Refused
 from chainsim.testing import cluster
 from scenarios.loader import load_text
 from scenarios.market.genesis import cheap_genesis, cheap_keys
+from scenarios.plan.order import _MoveAccounts, places
 from scenarios.plan.submissions import submissions
 from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.verbs.kinds.move import RECENT_ACCOUNTS
@@ -365,6 +366,30 @@ def test_the_plan_grows_linearly_with_the_number_of_moves(subject):
         return len(list(submissions(scenario, cheap_genesis(scenario), cheap_keys(scenario))))
 
     assert planned(60) - planned(40) == planned(40) - planned(20) > 0
+
+
+@pytest.mark.slow
+def test_only_the_first_and_last_step_of_a_move_are_ordered_on_all_old_accounts():
+    payment = {"pay": "2 USD", "from": "south", "to": "ida/north"}
+    steps = to_inline_toml([*back_and_forth(3 * RECENT_ACCOUNTS), payment])
+    scenario = load_text(MARKET, overrides=[f"steps={steps}", "duration=1h"])
+    plan = list(submissions(scenario, cheap_genesis(scenario), cheap_keys(scenario)))
+    lane = [step.lane for step in plan if step.lane][-1]
+    placed = zip(plan, places(plan, 0), strict=True)
+    first, *between, last = (place.subjects.accounts for step, place in placed if step.lane == lane)
+    assert first == last == lane.accounts
+    original, *recent = lane.sources
+    assert set(between) == {(original, "ida/north", *recent, lane.accounts[-1])}
+
+
+@pytest.mark.slow
+def test_a_payment_during_a_move_waits_as_if_each_transfer_held_all_old_accounts(monkeypatch):
+    *earlier, last = back_and_forth(RECENT_ACCOUNTS + 3)
+    payment = {"at": "60070ms", "pay": "2 USD", "from": "south", "to": "ida/north"}
+    steps = (*earlier, last | {"at": "60s"}, payment)
+    digest = ran(*steps, duration="2m").summary.digest
+    monkeypatch.setattr(_MoveAccounts, "of", lambda _self, lane, _body: lane.accounts)
+    assert ran(*steps, duration="2m").summary.digest == digest
 
 
 @pytest.mark.slow
