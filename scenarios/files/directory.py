@@ -58,6 +58,8 @@ class Directory:
 
     def __init__(self, document: Raw) -> None:
         self._document = document
+        self._tables: Final = _genesis_tables(document)
+        """(array, id) -> the document's own table of a party, an account or a series."""
         self.shipped_cities: Final = shipped_cities(document)
         self.city_spellings: Final = city_spellings(document)
         self.genesis: Final = RawGenesis(document)
@@ -136,7 +138,9 @@ class Directory:
     def detached(self) -> Directory:
         """A copy to which parties and accounts can be added without changing the scenario."""
         other = Directory({})
-        vars(other).update((k, copy(value)) for k, value in vars(self).items() if k != "_document")
+        for name, value in vars(self).items():
+            if name not in ("_document", "_tables"):  # through these, the scenario would change
+                setattr(other, name, copy(value))
         other.series.update(deepcopy(self.series))
         return other
 
@@ -296,11 +300,7 @@ class Directory:
         """Set fields of a known party in the genesis."""
         known = {"id": party} if self.is_only_node(party) else self.parties[party]
         self.parties[party] = known | fields
-        for table in named_tables(self._document, "genesis", "parties"):
-            if table["id"] == party:
-                table.update(fields)
-                return
-        self._append("parties", {"id": party, **fields})
+        self._write("parties", party, fields)
 
     def add_names(self, party: str, *names: str) -> None:
         """Let later files call a party by these names."""
@@ -335,16 +335,9 @@ class Directory:
 
     def assign(self, field: str, values: dict[str, str]) -> None:
         """Write one field of several parties into the genesis; ``values`` has it by party."""
-        declared = {
-            table["id"]: table for table in named_tables(self._document, "genesis", "parties")
-        }
         for party, value in values.items():
             self.parties[party] = self.parties[party] | {field: value}
-            if party in declared:
-                declared[party][field] = value
-            else:
-                role = self.parties[party].get("role")
-                self._append("parties", {"id": party, "role": role, field: value})
+            self._write("parties", party, {field: value}, role=self.parties[party].get("role"))
 
     def key_in_file(self, party: str) -> str:
         """The text by which a file identifies a party: its code, or else its name."""
@@ -375,15 +368,7 @@ class Directory:
         """Set ``terms.bids = "yield"`` for a series."""
         terms = self.series[series].get("terms", {})
         self.series[series]["terms"] = terms = terms | {"bids": "yield"}
-        declared = [
-            table
-            for table in named_tables(self._document, "genesis", "series")
-            if table["id"] == series
-        ]
-        if declared:
-            declared[0]["terms"] = terms
-        else:
-            self._append("series", {"id": series, "terms": terms})
+        self._write("series", series, {"terms": terms})
 
     def _new_id(self, kind: str, name: str, taken: dict[str, Any]) -> str:
         """Derive a free id for a party or an account, with a number if needed, and record it."""
@@ -409,10 +394,28 @@ class Directory:
         is_number = bool(re.fullmatch("[0-9]{5,7}", number))
         return isinstance(count, int) and is_number and 0 < int(number) <= count
 
+    def _write(self, field: str, id_: str, values: Raw, **if_new: Any) -> None:
+        """Set ``values`` in the table with this id in the genesis's array ``field``. If the
+        document has no such table, append one, which also gets the values ``if_new``."""
+        if table := self._tables.get((field, id_)):
+            table.update(values)
+        else:
+            self._append(field, {"id": id_, **if_new, **values})
+
     def _append(self, field: str, item: Raw) -> None:
         genesis = self._document.setdefault("genesis", {})
         if isinstance(genesis, dict) and isinstance(genesis.setdefault(field, []), list):
             genesis[field].append(item)
+            self._tables.setdefault((field, item["id"]), item)
+
+
+def _genesis_tables(document: Raw) -> dict[tuple[str, str], Raw]:
+    """Index the tables of the genesis by array and id. Of several with one id, the first counts."""
+    index: dict[tuple[str, str], Raw] = {}
+    for field in ("parties", "accounts", "series"):
+        for table in named_tables(document, "genesis", field):
+            index.setdefault((field, table["id"]), table)
+    return index
 
 
 def _strip_padding(code: str) -> str:

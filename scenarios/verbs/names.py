@@ -29,6 +29,9 @@ from scenarios.verbs.custody import Custody, Move
 from scenarios.verbs.spec import NoUsualAccount, Verb, VerbError
 
 _TIME: Final = attrgetter("at_us")
+MAX_COMPARED: Final = 100_000
+"""Unknown names get no more hints once they have been compared with this many known ones in all.
+Otherwise a large market with many wrong names would take hours to be refused."""
 
 
 class UnknownName(VerbError):
@@ -48,7 +51,12 @@ class Names:
     def __init__(self, genesis: Genesis, later_series: Iterable[Series] = ()) -> None:
         self.series: Final = {series.id: series for series in (*genesis.series, *later_series)}
         self.roles: Final = {party.id: party.role for party in genesis.parties}
-        self._display_names: Final = {party.id: party.name for party in genesis.parties}
+        self._ids_by_name: Final[dict[str, list[str]]] = defaultdict(list)
+        """The ``name_key`` of a display name -> the parties that have it."""
+        for party in genesis.parties:
+            self._add_name(party.id, party.name)
+        self._compared = 0
+        """The number of known names that were searched for hints."""
         self._first_custodians: Final = {party.id: party.custodian for party in genesis.parties}
         self.currencies: Final = genesis.currencies
         self._accounts: Final = {account.id: account for account in genesis.accounts}
@@ -97,7 +105,7 @@ class Names:
             self.joins_us[id_] = min(at_us, self.joins_us[id_])
         elif id_ not in self.roles and id_ not in self._accounts:
             self.roles[id_] = role
-            self._display_names[id_] = name
+            self._add_name(id_, name)
             self.joins_us[id_] = at_us
             self._owned[id_] = []
             if not can_sign:
@@ -105,6 +113,10 @@ class Names:
             # Scripts are planned before verbs, so their accounts may precede an `onboard`.
             for account, opened_by in self._early_accounts.pop(id_, ()):
                 self._note_opening(account, id_, opened_by)
+
+    def _add_name(self, party: str, name: str) -> None:
+        if name:
+            self._ids_by_name[name_key(name)].append(party)
 
     def add_account(self, id_: str, owner: str, opened_by: str) -> None:
         """Learn of an account that is opened during the run. A party's name comes to stand for it
@@ -199,7 +211,7 @@ class Names:
         """The id of the party with this display name. An id or an unknown word stays as it is."""
         if name in self.roles or name in self.account_ids or not (key := name_key(name)):
             return name
-        ids = [id_ for id_, shown in self._display_names.items() if name_key(shown) == key]
+        ids = self._ids_by_name.get(key, [])
         if len(ids) > 1:
             raise VerbError(field, f"{quoted(name)} names {' and '.join(ids)}; give one id")
         return ids[0] if ids else name
@@ -209,11 +221,16 @@ class Names:
         if name in self.roles:
             return name
         if name not in self._accounts:
-            hint = did_you_mean(
-                self.id_of(name, field), self._accounts if "/" in name else self.roles
-            )
-            raise UnknownName(field, name, hint)
+            raise UnknownName(field, name, self._hint(name, field))
         return self._accounts[name].owner
+
+    def _hint(self, unknown: str, field: str) -> str:
+        """The end of the error about an unknown party or account."""
+        if self._compared > MAX_COMPARED:
+            return ""
+        known = self._accounts if "/" in unknown else self.roles
+        self._compared += len(known)
+        return did_you_mean(self.id_of(unknown, field), known)
 
     def account(self, name: str, asset: str, field: str, sends: str = "") -> Account:
         """The account with this id, or the usual account for ``asset`` of the party with this id.

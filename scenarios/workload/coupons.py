@@ -131,8 +131,10 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         yield from context.role_problems(*ROLES)
+        known = context.definitions()
         for index, name in enumerate(self.series):
-            yield from context.series_problems(f"series[{index}]", name)
+            if name not in known:
+                yield from context.series_problems(f"series[{index}]", name)
         if self.declare_after >= self.pay_after:
             yield ScenarioError("pay_after", "expected a time later than declare_after")
         needed = (len(self._page_sizes(context, served.series)) for served in self._served(context))

@@ -20,12 +20,14 @@ from tools.growth.parts import (
     crowd,
     dealers,
     logged,
+    ms,
     scenario,
     script,
     scripted,
     steady,
     step,
     table,
+    verb_scenario,
     workload,
 )
 
@@ -37,6 +39,26 @@ def parties(n: int) -> Files:
     )
     claim = 'subject = "i{}", topic = "accredited"'
     return scripted([step("bank-a", "CLAIM_ADD", claim.format(i)) for i in range(n)], *listed)
+
+
+def participants(n: int) -> Files:
+    """an investor in a file of participants, with a custodian and a balance"""
+    rows = (f"i{i},Investor {i},investor,bank-a,100\n" for i in range(n))
+    files = scenario(1, 'parties = "parties.csv"\n', OPEN_DAY)
+    return files | {"parties.csv": f"id,name,role,custodian,balance\n{''.join(rows)}"}
+
+
+def named_payers(n: int) -> Files:
+    """a bank that a `pay` calls by its full name"""
+    banks = (
+        table("genesis.parties", id=f"b{i}", name_=f"Payer {i}", role="bank", balance=["1.00 PKR"])
+        for i in range(n)
+    )
+    payments = (
+        table("workload.steps", at=ms(2 + i / RATE), pay="1 PKR", from_=f"Payer {i}", to="bank-a")
+        for i in range(n)
+    )
+    return verb_scenario(n / RATE, payments, *banks)
 
 
 def payers(n: int) -> Files:

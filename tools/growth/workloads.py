@@ -72,6 +72,14 @@ def moves(n: int) -> Files:
     return verb_scenario(n / RATE, [move], bond("B"), customers)
 
 
+def repeated_moves(n: int) -> Files:
+    """a `move` of one investor, who goes back and forth between two banks"""
+    investor = crowd(1, "1000.00 PKR", investors=True)
+    banks = ("bank-b", "bank-a")
+    steps = [table("workload.steps", move="crowd-00001", to=banks[i % 2]) for i in range(n)]
+    return verb_scenario(2 * n, steps, investor)
+
+
 def mints(n: int) -> Files:
     """an `issue` of one commodity, with its attestation"""
     mint = table("workload.steps", issue="1 tonne M", to="bank-a/cash")
