@@ -6,6 +6,7 @@ periods (from, until), and a *halt* is a period in which the network serves no c
 """
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import cache
 
 import msgspec
 from msgspec.structs import replace
@@ -91,15 +92,17 @@ class OutageSchedule(msgspec.Struct, frozen=True, kw_only=True):
     def moved(self, move: Callable[[int], int]) -> OutageSchedule:
         """The schedule with ``move``, an increasing function, applied to all its times."""
 
-        def moved(spans: Spans) -> Spans:
-            return Spans((move(from_us), move(until_us)) for from_us, until_us in spans)
+        # A market may have thousands of clients, but most of them have the same periods.
+        @cache
+        def moved(*periods: tuple[int, int]) -> Spans:
+            return Spans((move(from_us), move(until_us)) for from_us, until_us in periods)
 
         if doubled := self.doubled:
             doubled = Doubled(move(doubled.from_us), move(doubled.until_us), doubled.slack_us)
         return OutageSchedule(
             doubled=doubled,
             changes=[replace(change, at_us=move(change.at_us)) for change in self.changes],
-            unserved={client: moved(spans) for client, spans in self.unserved.items()},
-            away={node: moved(spans) for node, spans in self.away.items()},
-            halts=moved(self.halts),
+            unserved={client: moved(*spans) for client, spans in self.unserved.items()},
+            away={node: moved(*spans) for node, spans in self.away.items()},
+            halts=moved(*self.halts),
         )
