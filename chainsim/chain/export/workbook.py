@@ -1,35 +1,34 @@
 """Exports a run's ``chain.sqlite`` as an Excel workbook with a sheet for each table.
 
 Unlike CSV, a workbook has typed cells, so an account called ``3-4`` isn't read as a date.
+
+A workbook is a ZIP archive with an XML file for each sheet. XlsxWriter makes that archive with
+empty sheets, which are then filled with the rows that ``sheet_rows`` has written.
 """
 
 import datetime
+import shutil
 import zipfile
 import zlib
 from collections.abc import Iterable, Iterator, Sequence
-from decimal import Decimal
+from contextlib import ExitStack
 from io import BytesIO
 from itertools import chain, islice
 from pathlib import Path
-from tempfile import TemporaryDirectory
-from typing import Any, Final
+from tempfile import TemporaryFile
+from typing import IO, Final, NamedTuple
 
 from chainsim.chain.database import Database, open_database
+from chainsim.chain.export.sheet_rows import write_rows
 from chainsim.chain.export.tables import tables
 from chainsim.chain.token_days import TokenDay
 from chainsim.support.output_files import replace_atomically
 from chainsim.support.output_kinds import OutputKind
-from chainsim.support.text.foreign import sanitise_text
 
 MAX_ROWS: Final = 1 << 20
 """Rows per sheet, including the header. Longer tables continue on another sheet."""
-MAX_TEXT_LENGTH: Final = 32_767
-"""Characters in a cell; longer text is cut and ends with three dots."""
-MAX_EXACT: Final = 10**15
-"""Spreadsheets round numbers from this size on, so these are written as text."""
 
 UNITS: Final = (
-    ("values", "unit"),
     ("money", "minor units of its currency or token: 1465 is 14.65 EUR, or 1,465 JPY"),
     ("bonds and bills", "minor units of their face value: 100000 is 1,000.00 EUR"),
     ("commodities", "thousandths of their unit: 1500 is 1.5 fine ounces, or 1.5 tonnes"),
@@ -41,12 +40,13 @@ _CREATED: Final = datetime.datetime(2000, 1, 1, tzinfo=datetime.UTC)
 """A fixed creation time, so that one run always exports the same bytes."""
 
 
-class _OpenBuffer(BytesIO):
-    """A buffer that stays open. After an error, XlsxWriter leaves its archive to the garbage
-    collector, which would print a traceback if it had closed the buffer first."""
+class _Sheet(NamedTuple):
+    """A worksheet whose rows are waiting to be put into the workbook."""
 
-    def close(self) -> None:
-        pass
+    name: str
+    rows: IO[bytes]
+    """A temporary file with the XML of the rows, positioned at its end."""
+    cell_range: str
 
 
 def _is_unedited_export(path: Path) -> bool:
@@ -64,33 +64,25 @@ KIND: Final = OutputKind("exported workbook", _is_unedited_export)
 
 def write_workbook(source: Path | None, path: Path, history: Sequence[TokenDay] = ()) -> list[Path]:
     """Export a chain's tables as one Excel workbook. Raises ``Unreadable`` and ``OSError``."""
-    with open_database(source) as database:
+    with open_database(source) as database, ExitStack() as files:
         path.parent.mkdir(parents=True, exist_ok=True)
+        sheets = []
+        for name, header, rows in _sheet_tables(database, history):
+            file = files.enter_context(TemporaryFile())
+            sheets.append(_Sheet(name, file, write_rows(file, header, rows)))
         with replace_atomically(path) as draft:
-            draft.write_bytes(_workbook_bytes(database, history))
+            draft.write_bytes(_workbook_bytes(sheets))
     return [path]
 
 
-def _workbook_bytes(database: Database, history: Sequence[TokenDay]) -> memoryview:
-    """The content of the workbook's file."""
-    from xlsxwriter import Workbook
-    from xlsxwriter.exceptions import FileCreateError
-
-    packed = _OpenBuffer()
-    # After an error, XlsxWriter leaves files open, which Windows can't remove.
-    with TemporaryDirectory(ignore_cleanup_errors=True) as scratch:
-        options = {"constant_memory": True, "use_zip64": True, "tmpdir": scratch}
-        try:
-            with Workbook(packed, options) as book:
-                book.set_properties({"created": _CREATED})
-                for table, header, rows in tables(database, history):
-                    for part, page in enumerate(_pages(rows), 1):
-                        sheet = book.add_worksheet(table if part == 1 else f"{table} {part}")
-                        _write_sheet(sheet, chain([header], page))
-                _write_sheet(book.add_worksheet("units"), UNITS)
-        except FileCreateError as error:
-            raise error.args[0] from None  # the OSError that it wraps
-    return packed.getbuffer()
+def _sheet_tables(
+    database: Database, history: Sequence[TokenDay]
+) -> Iterator[tuple[str, tuple[str, ...], Iterable[tuple[object, ...]]]]:
+    """The name, header and rows of each sheet."""
+    for table, header, rows in tables(database, history):
+        for part, page in enumerate(_pages(rows), 1):
+            yield (table if part == 1 else f"{table} {part}"), header, page
+    yield "units", ("values", "unit"), UNITS
 
 
 def _pages(rows: Iterator[tuple[object, ...]]) -> Iterator[Iterable[tuple[object, ...]]]:
@@ -101,22 +93,43 @@ def _pages(rows: Iterator[tuple[object, ...]]) -> Iterator[Iterable[tuple[object
         yield chain([first], islice(rows, MAX_ROWS - 2))
 
 
-def _write_sheet(sheet: Any, rows: Iterable[tuple[object, ...]]) -> None:
-    """Writes typed cells: XlsxWriter's ``write`` would turn text into formulas and links."""
-    sheet.freeze_panes(1, 0)
-    for line, row in enumerate(rows):
-        for column, value in enumerate(row):
-            if isinstance(value, int | float | Decimal) and -MAX_EXACT < value < MAX_EXACT:
-                sheet.write_number(line, column, value)
-            elif value is not None:
-                _write_text(sheet, line, column, sanitise_text(str(value)))
+def _workbook_bytes(sheets: Sequence[_Sheet]) -> memoryview:
+    """The content of the workbook's file."""
+    by_file = {f"xl/worksheets/sheet{number}.xml": sheet for number, sheet in enumerate(sheets, 1)}
+    packed = BytesIO()
+    with _empty_workbook(sheets) as empty, zipfile.ZipFile(packed, "w") as archive:
+        for entry in empty.infolist():
+            content = empty.read(entry)
+            if sheet := by_file.pop(entry.filename, None):
+                _add_sheet(archive, entry, content, sheet)
+            else:
+                archive.writestr(entry, content)
+    assert not by_file, "XlsxWriter numbers the files of the sheets from 1"
+    return packed.getbuffer()
 
 
-def _write_text(sheet: Any, line: int, column: int, text: str) -> None:
-    if len(text) > MAX_TEXT_LENGTH:
-        text = text[: MAX_TEXT_LENGTH - 3] + "..."
-    if text.startswith("<r>") and text.endswith("</r>"):
-        # XlsxWriter would copy such text into the sheet as markup; in parts, it is escaped.
-        sheet.write_rich_string(line, column, text[0], text[1], text[2:])
-    else:
-        sheet.write_string(line, column, text)
+def _empty_workbook(sheets: Sequence[_Sheet]) -> zipfile.ZipFile:
+    """The archive of a workbook with these sheets, but without their rows."""
+    from xlsxwriter import Workbook
+
+    packed = BytesIO()
+    with Workbook(packed, {"in_memory": True}) as book:
+        book.set_properties({"created": _CREATED})
+        for sheet in sheets:
+            book.add_worksheet(sheet.name).freeze_panes(1, 0)
+    return zipfile.ZipFile(packed)
+
+
+def _add_sheet(
+    archive: zipfile.ZipFile, entry: zipfile.ZipInfo, empty_xml: bytes, sheet: _Sheet
+) -> None:
+    """Adds the XML of an empty sheet to the archive, filled with the sheet's range and rows."""
+    start, end = empty_xml.split(b"<sheetData/>")
+    start = start.replace(b'<dimension ref="A1"', f'<dimension ref="{sheet.cell_range}"'.encode())
+    # From the expected size, zipfile decides whether the entry needs the format for large files.
+    entry.file_size += sheet.rows.tell()
+    sheet.rows.seek(0)
+    with archive.open(entry, "w") as file:
+        file.write(start + b"<sheetData>")
+        shutil.copyfileobj(sheet.rows, file)
+        file.write(b"</sheetData>" + end)

@@ -17,8 +17,6 @@ from tests.unit.folders import contents, size_limit
 
 pytestmark = pytest.mark.slow
 
-LEAKS_SCRATCH_FILES = pytest.mark.filterwarnings("ignore::ResourceWarning")
-
 
 @pytest.fixture(scope="module")
 def run(tmp_path_factory):
@@ -30,7 +28,7 @@ def run(tmp_path_factory):
     [
         ("report", "perfetto", "a.json"),
         ("report", "pdf", "a.pdf"),
-        pytest.param("export", "xlsx", "a.xlsx", marks=LEAKS_SCRATCH_FILES),
+        ("export", "xlsx", "a.xlsx"),
         ("export", "beancount", "a.txt"),
     ],
 )
