@@ -5,7 +5,6 @@ the run's digest (the hash of its trace) covers. Records of messages, violations
 protocol's notes are skipped, so that neither the trace level nor debugging affects the result.
 """
 
-import zlib
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
@@ -33,7 +32,7 @@ from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress, WorldKind
 from chainsim.support.exit_codes import ExitCode, writing
 from chainsim.support.text.json_input import decode_json
-from chainsim.trace.recorder import Recorder, read_trace, without_shared
+from chainsim.trace.recorder import UNREADABLE, Recorder, read_trace, without_shared
 from chainsim.trace.records import MILESTONES, NOTES, MessageMoved, Reached, Record
 from consensus.declaring.external import NOTE, command_of
 from consensus.types import NodeId
@@ -42,8 +41,8 @@ from scenarios.market.genesis import under_rules
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 
-UNREADABLE: Final = (OSError, EOFError, zlib.error, msgspec.MsgspecError, UnicodeDecodeError)
-"""Exceptions raised by reading a damaged or truncated trace."""
+NOT_MILESTONES: Final[tuple[type[Record], ...]] = (MessageMoved, *NOTES)
+"""The types of the records that a trace file can have, but that the digest doesn't cover."""
 
 
 CHANGED: Final = "the scenario, the code of its protocol or the recording was changed since"
@@ -445,12 +444,14 @@ class Comparison:
         )
 
 
-def milestones(trace: Path, *, prefix: bool = False) -> Iterator[Record | str]:
+def milestones(
+    trace: Path, *, prefix: bool = False, start_bytes: int = 0
+) -> Iterator[Record | str]:
     """Yields the trace records that the digest covers, then an error text if the file is damaged,
-    unless ``prefix`` allows a truncated file."""
+    unless ``prefix`` allows a truncated file. ``start_bytes`` goes to ``read_trace``."""
     try:
-        for record in read_trace(trace):
-            if not isinstance(record, (MessageMoved, *NOTES)):
+        for record in read_trace(trace, start_bytes):
+            if not isinstance(record, NOT_MILESTONES):
                 yield record
     except UNREADABLE as error:
         if not prefix:

@@ -8,6 +8,7 @@ verdicts.
 """
 
 import gzip
+import zlib
 from collections.abc import Callable, Iterable, Iterator
 from hashlib import sha256
 from pathlib import Path
@@ -50,6 +51,9 @@ _PENDING_LIMIT = 512
 """The number of records buffered before they are hashed and written."""
 _COMPRESSION = 3
 """The gzip level of traces: 12 % larger than level 6, in less than half the time."""
+
+UNREADABLE: Final = (OSError, EOFError, zlib.error, msgspec.MsgspecError, UnicodeDecodeError)
+"""Exceptions raised by reading a damaged or truncated trace."""
 
 Level = Literal["off", "milestones", "messages"]
 """How much the trace file has: nothing, the main records and notes, or every message as well."""
@@ -274,9 +278,11 @@ class Recorder:
             self._unwritten.clear()
 
 
-def read_trace(path: Path) -> Iterator[Record]:
-    """The records of a ``trace.jsonl.gz``. Raises ``OSError`` or ``msgspec.DecodeError``."""
+def read_trace(path: Path, start_bytes: int = 0) -> Iterator[Record]:
+    """The records of a ``trace.jsonl.gz``, from the line at ``start_bytes`` of its text on. Raises
+    the exceptions in ``UNREADABLE``."""
     decoder = msgspec.json.Decoder(AnyRecord)
     with gzip.open(path, "rb") as file:
+        file.seek(start_bytes)
         for line in file:
             yield decoder.decode(line)

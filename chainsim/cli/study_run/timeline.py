@@ -24,10 +24,11 @@ from chainsim.report.terminal.account import account_lines
 from chainsim.results.storage import run_folder
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import RunSummary, from_json
-from chainsim.runs.replay import UNREADABLE, replay
+from chainsim.runs.replay import replay
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.text.foreign import sanitise_text
 from chainsim.support.text.moments import parse_time
+from chainsim.trace.recorder import UNREADABLE
 from chainsim.users_protocols.external import ChildFailure
 from chainsim.users_protocols.timeline import selection, stored, view
 from chainsim.users_protocols.timeline.collector import Collector

@@ -32,9 +32,10 @@ from chainsim.results.storage import run_folder
 from chainsim.results.values.measured import FORMATS
 from chainsim.results.values.money.totals import Line, TotalHarm
 from chainsim.results.values.summary import RunSummary
-from chainsim.runs.replay import Difference, milestones, record_text
+from chainsim.runs.replay import NOT_MILESTONES, Difference, milestones, record_text
 from chainsim.support.text.amounts import Units
 from chainsim.support.text.quantities import long_duration, seconds
+from chainsim.trace.shared_start import shared_start
 from scenarios.tables.metrics import METRICS
 
 ITEM_KEYS: Final = ("kind", "series", "reference", "debtor", "creditor", "bid")
@@ -387,8 +388,13 @@ def _divergences(
 
 
 def _divergence(name: str, first: Path, second: Path) -> Divergence:
-    compared = 0
-    for mine, other in zip_longest(milestones(first), milestones(second)):
+    shared = shared_start(first, second, uncounted=NOT_MILESTONES)
+    compared = shared.records
+    if shared.is_complete:
+        return Divergence(name, None, compared)
+    # Different text may still have equal milestones, for instance at another trace level.
+    rests = (milestones(trace, start_bytes=shared.size_bytes) for trace in (first, second))
+    for mine, other in zip_longest(*rests):
         if mine != other:
             difference = Difference(compared, record_text(mine), record_text(other))
             return Divergence(name, difference, compared)

@@ -31,11 +31,11 @@ from chainsim.results.tables.requests.table import Requests, read_requests
 from chainsim.results.values.normal_wait import NormalWait
 from chainsim.results.values.summary import RunSummary, from_json
 from chainsim.runs.assembly.settings import parameters, world_settings
-from chainsim.runs.replay import REAL, UNREADABLE, replay
+from chainsim.runs.replay import REAL, replay
 from chainsim.simulation.status import Progress
 from chainsim.support.exit_codes import Interrupted, Refused
 from chainsim.support.output_files import crashed_run_note
-from chainsim.trace.recorder import Recorder, read_trace
+from chainsim.trace.recorder import UNREADABLE, Recorder, read_trace
 from chainsim.trace.records import (
     FaultChanged,
     Handled,

@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import Final
 
 from chainsim.report.replay.workload import Workload
-from chainsim.runs.replay import CHANGED, UNREADABLE, Replayed
+from chainsim.runs.replay import CHANGED, Replayed
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.support.text.moments import Clock
-from chainsim.trace.recorder import Recorder, read_trace
+from chainsim.trace.recorder import UNREADABLE, Recorder, read_trace
 from chainsim.trace.records import FaultChanged, MessageMoved, Signed
 
 MAX_MARKS: Final = 20_000

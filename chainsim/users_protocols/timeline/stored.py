@@ -20,7 +20,7 @@ _TIMER: Final = re.compile(r"name=(.*?)(?: after_us=(\d+))?", re.S)
 
 
 def load(path: Path) -> Timeline:
-    """Return the timeline in a file. A damaged file raises one of ``runs.replay.UNREADABLE``."""
+    """Return the timeline in a file. A damaged file raises one of ``recorder.UNREADABLE``."""
     timeline = msgspec.json.decode(gzip.decompress(path.read_bytes()), type=Timeline)
     if timeline.format == 1:
         for step in timeline.steps:

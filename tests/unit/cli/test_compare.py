@@ -4,13 +4,20 @@ import gzip
 import json
 import re
 import shutil
+from collections.abc import Iterator
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 import chainsim as api
 from chainsim.cli.study_run import report
+from chainsim.report.comparison import differences
+from chainsim.runs import replay
 from chainsim.runs.folder_writing.recorded import run_recorded
+from chainsim.trace import shared_start
+from chainsim.trace.recorder import read_trace
+from chainsim.trace.records import Record
 from scenarios.loader import load
 from tests.unit.cli.conftest import SMALL, Chainsim
 from tests.unit.cli.stress_market import MARKET
@@ -90,6 +97,56 @@ def test_compare_detects_a_single_changed_trace_record(chainsim: Chainsim, runs:
     assert "at milestone 7" in done.stdout
     trace.write_bytes(trace.read_bytes()[:-40])
     assert chainsim("compare", runs[0], runs[1]).returncode == 1
+
+
+@pytest.fixture
+def decoded(monkeypatch: pytest.MonkeyPatch) -> list[Record]:
+    """The trace records that are built from here on. Traces are compared line by line."""
+    records = []
+
+    def counting(path: Path, start_bytes: int) -> Iterator[Record]:
+        for record in read_trace(path, start_bytes):
+            records.append(record)
+            yield record
+
+    monkeypatch.setattr(replay, "read_trace", counting)
+    monkeypatch.setattr(shared_start, "CHUNK_BYTES", 1)
+    return records
+
+
+def test_compare_builds_no_records_of_equal_traces_and_opens_only_one(
+    originals: list[Path], decoded: list[Record], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    opening = Mock(wraps=gzip.open)
+    monkeypatch.setattr(gzip, "open", opening)
+    [parting] = differences.compare(originals[:2]).partings
+    assert (parting.difference, decoded, opening.call_count) == (None, [], 1)
+    assert parting.compared == len(list(replay.milestones(originals[0] / "trace.jsonl.gz")))
+
+
+def test_compare_builds_records_only_from_the_first_different_line(
+    runs: list[str], decoded: list[Record]
+) -> None:
+    trace = Path(runs[1]) / "trace.jsonl.gz"
+    *_, last = milestones = list(replay.milestones(trace))
+    text = gzip.decompress(trace.read_bytes())
+    trace.write_bytes(gzip.compress(text[: text.rindex(replay.record_text(last).encode())]))
+    decoded.clear()
+    [parting] = differences.compare([Path(run) for run in runs[:2]]).partings
+    assert parting.difference == replay.Difference(
+        len(milestones) - 1, replay.record_text(last), ""
+    )
+    assert decoded == [last]
+
+
+def test_compare_counts_only_milestones_at_any_trace_level(
+    originals: list[Path], tmp_path: Path
+) -> None:
+    scenario = load(str(originals[0].parent / "small.toml"))
+    detailed = Path(run_recorded(scenario, tmp_path, "messages").run_dir)
+    count = len(list(replay.milestones(originals[0] / "trace.jsonl.gz")))
+    partings = differences.compare([detailed, detailed, originals[0]]).partings
+    assert [(each.difference, each.compared) for each in partings] == [(None, count)] * 2
 
 
 def test_compare_gives_the_size_of_numeric_changes(chainsim: Chainsim, runs: list[str]) -> None:
