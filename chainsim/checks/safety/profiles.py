@@ -11,6 +11,7 @@ from chainsim.checks.safety.quorums import CommitQuorums, Quorums
 from chainsim.checks.safety.recovery_rules import DurableRounds, DurableState, RecoveryRules
 from chainsim.checks.safety.round_proposals import RoundProposals
 from chainsim.checks.safety.rules import SafetyRules
+from consensus.declaration import Declaration
 
 
 class SafetyProfile(NamedTuple):
@@ -27,6 +28,11 @@ class SafetyProfile(NamedTuple):
     """Judges the proposals."""
     vets_requests: bool = False
     """Whether the protocol follows PBFT's rules 3, 8 and 32 on valid requests and block times."""
+
+
+def justifies_proposals(protocol: Declaration) -> bool:
+    """Whether a protocol's proposals carry a justification that a check can judge."""
+    return protocol.qbft_rules or protocol.justification is not None
 
 
 def safety_profile_of(context: CheckContext) -> SafetyProfile:
