@@ -43,8 +43,10 @@ _AT: Final = attrgetter("at_us")
 def submissions(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Submission]:
     """Yield all planned submissions in time order. Those of the same time are sorted by
     ``phase_of``, which puts a day's opening first, and then by workload."""
+    markets: dict[int, object] = {}
     plans = [
-        workload_submissions(scenario, genesis, keys, n) for n in range(len(scenario.workload))
+        workload_submissions(scenario, genesis, keys, index, markets)
+        for index in range(len(scenario.workload))
     ]
     validators = genesis.committee.ids
     for index, workload in enumerate(scenario.workload):
@@ -77,10 +79,17 @@ def price_days(steps: Iterable[Submission]) -> dict[DvpPropose, datetime.date]:
 
 
 def workload_submissions(
-    scenario: Scenario, genesis: Genesis, keys: Keys, index: int
+    scenario: Scenario,
+    genesis: Genesis,
+    keys: Keys,
+    index: int,
+    markets: dict[int, object] | None = None,
 ) -> Iterator[Submission]:
-    """Yield the submissions of the workload at ``index``, in time order."""
+    """Yield the submissions of the workload at ``index``, in time order. The workloads of one plan
+    share their ``Context.markets``."""
     context = context_of(scenario, genesis, keys, index)
+    if markets is not None:
+        context = msgspec.structs.replace(context, markets=markets)
     workload = scenario.workload[index]
     usual, name = workload.ordering(context), workload_name(scenario.workload, index)
     is_scripted = isinstance(workload, Script)

@@ -86,11 +86,11 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
         return (self.each - 1) * self.step
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        market = _Market(context)
-        for index, earlier in enumerate(context.workloads[: context.index]):
-            if isinstance(earlier, Trades):  # Replay it, so that ``market`` books its trades.
-                list(earlier.steps_in(replace(context, index=index), market))
-        return iter(sorted(self.steps_in(context, market), key=lambda step: step.at_us))
+        market = _market_before(context)
+        steps = sorted(self.steps_in(context, market), key=lambda step: step.at_us)
+        if any(isinstance(later, Trades) for later in context.workloads[context.index + 1 :]):
+            context.markets[context.index] = market
+        return iter(steps)
 
     def steps_in(self, context: Context, market: _Market) -> Iterator[Submission]:
         """Yield the three transactions of each trade, and book the trade in ``market``."""
@@ -143,6 +143,18 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
             yield ScenarioError("", "trades need a bond, a bill, or a commodity with a `price`")
 
 
+def _market_before(context: Context) -> _Market:
+    """The market with the trades of all workloads before that of ``context``."""
+    before = enumerate(context.workloads[: context.index])
+    earlier = {index: load for index, load in before if isinstance(load, Trades)}
+    if earlier and isinstance(market := context.markets.pop(max(earlier), None), _Market):
+        return market
+    market = _Market(context)
+    for index, load in earlier.items():  # Replay it, so that ``market`` books its trades.
+        list(load.steps_in(replace(context, index=index), market))
+    return market
+
+
 class _Market:
     """The holdings that the traders may spend, as the planned time passes."""
 
@@ -157,6 +169,8 @@ class _Market:
         self._traders: Final = traders_of(context)
         self._prices: Final = planner.prices
         self._traded: Final = dict.fromkeys(_traded_series(context))
+        self._tradable_on: Final[dict[str, datetime.date]] = {}
+        """For each series, the last day on which it was found tradable."""
         self._free: Final[Counter[Holding]] = Counter()
         """The minor units that each holding may still spend."""
         self._holders: Final[dict[str, list[str]]] = defaultdict(list)
@@ -227,16 +241,23 @@ class _Market:
         """Whether a party moves during a trade, or just before. A move that a user types after the
         trade has begun doesn't count, because the plan could not know of it."""
         names = self._planned
-        moves = names.moves(party, settles_us)
+        if not (moves := names.moves(party, settles_us)):
+            return False
         known = [move for move in moves if move.at_us <= at_us or not move.is_typed]
         return names.home(party, at_us - MOVE_US) != names.custody(party, known).home
 
     def _is_tradable(self, series: Series, day: datetime.date, at_us: int) -> bool:
         """Whether a series can be traded on ``day``: a commodity once it has a price, and debt
         until it matures."""
+        if self._tradable_on.get(series.id) == day:
+            return True
         if series.metal:
-            return self._prices.at(series, at_us, day) is not None
-        return day < min(series.maturity_date, redemption_day(series, self._days.closed))
+            is_tradable = self._prices.at(series, at_us, day) is not None
+        else:
+            is_tradable = day < min(series.maturity_date, redemption_day(series, self._days.closed))
+        if is_tradable:
+            self._tradable_on[series.id] = day
+        return is_tradable
 
     def _try_draw_trade(
         self, series: Series, day: datetime.date, at_us: int

@@ -232,6 +232,12 @@ def market_trades(n: int) -> Files:
     return scenario(n / 20, OPEN_DAY, steady("trades", n, 20))
 
 
+def rate_changes(n: int) -> Files:
+    """a change of the rate of trades, as the dashboard saves it, and four trades"""
+    parts = (workload("trades", rate="4/s", start=f"{1 + i}s", stop=f"{2 + i}s") for i in range(n))
+    return scenario(n, OPEN_DAY, *parts)
+
+
 def trades(n: int) -> Files:
     """a trade that is proposed, accepted, and settled or cancelled"""
     return scenario(n / 20, OPEN_DAY, _trades(n, cancel_one_in=5))

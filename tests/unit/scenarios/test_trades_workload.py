@@ -1,13 +1,16 @@
 """A series' price is the default of issues, sales and trades, and traders own what they sell."""
 
 from collections import Counter
+from unittest import mock
 
 import pytest
 
 import chainsim
 from nodes.ledger import transactions as tx
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
-from scenarios.plan.submissions import plan_of
+from scenarios.plan.context import cheap_context
+from scenarios.plan.submissions import plan_of, workload_submissions
+from scenarios.workload.trades import Trades
 from tests.cases import sized
 
 PROGRAMME = """
@@ -165,3 +168,14 @@ def test_second_trades_workload_is_refused():
     twice = 'workload=[{ kind = "trades", rate = "1/s" }, { kind = "trades", rate = "1/m" }]'
     with pytest.raises(ScenarioErrors, match="would sell the same holdings"):
         load_text(PROGRAMME, overrides=[twice])
+
+
+def test_later_trades_continue_the_market_without_drawing_earlier_ones_again() -> None:
+    parts = (f"{{kind='trades',rate='3/s',start='{at}s',stop='{at + 4}s'}}" for at in (2, 6, 10))
+    scenario = load_text(PROGRAMME, overrides=[f"workload=[{','.join(parts)}]"])
+    with mock.patch.object(Trades, "steps_in", autospec=True, side_effect=Trades.steps_in) as draw:
+        plan = plan_of(scenario)
+    assert draw.call_count == 3
+    context = cheap_context(scenario, 2)
+    alone = list(workload_submissions(scenario, context.genesis, context.keys, 2))
+    assert alone == [step for step in plan if step.workload == 2] != []
