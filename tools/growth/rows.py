@@ -8,7 +8,7 @@ Entries accumulate over many blocks or days, so that a scan of them in each make
 from collections.abc import Callable
 from typing import Final
 
-from tools.growth import ledger_state, networks, workloads
+from tools.growth import contracts, ledger_state, networks, workloads
 from tools.growth.parts import Files
 
 _SIZES: Final[dict[Callable[[int], Files], int]] = {
@@ -36,6 +36,7 @@ _SIZES: Final[dict[Callable[[int], Files], int]] = {
     workloads.series: 120,
     workloads.trades: 50,
     workloads.market_trades: 50,
+    workloads.rate_changes: 10,
     workloads.calls: 50,
     workloads.commodity: 16,
     workloads.onboarding: 30,
@@ -58,6 +59,8 @@ _SIZES: Final[dict[Callable[[int], Files], int]] = {
     ledger_state.references: 100,
     ledger_state.fixings: 4,
     ledger_state.holidays: 100,
+    contracts.counted_rows: 25,
+    contracts.cleared_orders: 60,
     networks.restarts: 10,
     networks.isolations: 8,
     networks.view_changes: 6,

@@ -6,7 +6,7 @@ as JSON, which ``chainsim show`` can print without the contract's code.
 
 import dataclasses
 from collections.abc import Iterator
-from typing import Final, Protocol, Self, overload
+from typing import Final, Protocol, Self, cast, overload
 
 import msgspec
 
@@ -48,7 +48,11 @@ class Table[Row]:
     @overload
     def __get__(self, contract: Owner, owner: type) -> Rows[Row]: ...
     def __get__(self, contract: Owner | None, owner: type) -> Self | Rows[Row]:
-        return self if contract is None else Rows(self, contract._ctx, contract.id)  # noqa: SLF001
+        if contract is None:
+            return self
+        # An instance keeps its ``Rows``, which must see all of its writes.
+        rows = Rows(self, contract._ctx, contract.id)  # noqa: SLF001
+        return cast("Rows[Row]", vars(contract).setdefault(self.name, rows))
 
 
 class Rows[Row]:
@@ -62,6 +66,11 @@ class Rows[Row]:
         self._decode: Final = table.decoder.decode
         self._ctx: Final = ctx
         self._place: Final = contract, table.name
+        self._empty_up_to = ""
+        """No row has this key or a lower one. Deleted rows stay in the index until the block ends,
+        so a loop that removes the first row would otherwise pass them all again."""
+        self._growth: int | None = None
+        """The rows that the block has added, less those it has deleted; None until ``len`` asks."""
 
     @overload
     def get(self, key: RowKey) -> Row | None: ...
@@ -74,7 +83,8 @@ class Rows[Row]:
 
     def first(self) -> Row | None:
         """The row with the lowest key; None if the table is empty."""
-        return next(iter(self), None)
+        text = self._first_text()
+        return None if text is None else self._decode(text)
 
     def items(self) -> Iterator[tuple[RowKey, Row]]:
         """Yields each key with its row."""
@@ -91,12 +101,12 @@ class Rows[Row]:
             self._decode(text)
         except msgspec.ValidationError as error:
             raise TypeError(f"the table {self._place[1]} can't store {row!r}: {error}") from None
-        self._ctx.put((CONTRACT_ROW, *self._place, key_text(key)), text)
+        self._put(key_text(key), text)
 
     def __delitem__(self, key: RowKey) -> None:
         if key not in self:
             raise KeyError(key)
-        self._ctx.put((CONTRACT_ROW, *self._place, key_text(key)), None)
+        self._put(key_text(key), None)
 
     def __contains__(self, key: RowKey) -> bool:
         return self._text(key_text(key)) is not None
@@ -105,10 +115,30 @@ class Rows[Row]:
         return (self._decode(text) for _, text in self._entries())
 
     def __len__(self) -> int:
-        return sum(1 for _ in self._entries())
+        state = self._ctx.block.state
+        if self._growth is None:
+            written = self._ctx.written_members("rows", *self._place)
+            stored = sum((CONTRACT_ROW, *self._place, key) in state.values for key in written)
+            self._growth = sum(written.values()) - stored
+        return state.group_size(("rows", *self._place)) + self._growth
 
     def __bool__(self) -> bool:
-        return any(self._entries())
+        return self._first_text() is not None
+
+    def _put(self, key: str, text: str | None) -> None:
+        """Stores a row, or deletes it if ``text`` is None."""
+        if self._growth is not None:
+            self._growth += int(text is not None) - int(self._text(key) is not None)
+        if key <= self._empty_up_to:
+            self._empty_up_to = ""
+        self._ctx.put((CONTRACT_ROW, *self._place, key), text)
+
+    def _first_text(self) -> str | None:
+        for key in self._ctx.candidates("rows", *self._place, after=self._empty_up_to):
+            if (text := self._text(key)) is not None:
+                return text
+            self._empty_up_to = key
+        return None
 
     def _text(self, key: str) -> str | None:
         return self._ctx.get((CONTRACT_ROW, *self._place, key))

@@ -6,6 +6,8 @@ state's entries, and are not hashed. An entry's key is a tuple that begins with 
 (BALANCE, account, asset). An ``Instruction`` is a trade, and a *series* is a security.
 """
 
+from bisect import bisect_right, insort
+from collections.abc import Iterator
 from itertools import islice
 from typing import Final
 
@@ -134,13 +136,15 @@ class Written:
     The one exception is "matched", which a trade joins later: query it only on committed state.
     """
 
-    __slots__ = ("_changes", "_has_accounts", "_keys", "_searched", "_seen")
+    __slots__ = ("_changes", "_has_accounts", "_keys", "_searched", "_seen", "_sorted")
 
     def __init__(self, changes: dict[Key, object]) -> None:
         self._changes: Final = changes
         self._keys: Final[dict[Key, dict[str, Key]]] = {}
         """Index -> member -> the key of the member's entry."""
-        self._seen = 0  # the number of changes that ``members`` has examined
+        self._sorted: Final[dict[Key, list[str]]] = {}
+        """The same members in order, for the indexes that ``following`` was asked for."""
+        self._seen = 0  # the number of changes that are in ``_keys``
         self._searched = 0  # the number of changes that ``has_accounts`` has examined
         self._has_accounts = False
 
@@ -155,11 +159,27 @@ class Written:
 
     def members(self, name: Key) -> dict[str, bool]:
         """The ids in the index ``name`` that were written, each with whether it is still listed."""
+        self._catch_up()
         changes = self._changes
-        for key in islice(reversed(changes), len(changes) - self._seen):
-            for index, member in groups_of(key, changes[key]):
-                self._keys.setdefault(index, {})[member] = key
-        self._seen = len(changes)
         return {
             member: is_indexed(changes[key]) for member, key in self._keys.get(name, {}).items()
         }
+
+    def following(self, name: Key, after: str) -> Iterator[str]:
+        """The sorted ids after ``after`` in the index ``name`` that were written or deleted. Unlike
+        ``members``, it costs only what is read of it."""
+        self._catch_up()
+        if name not in self._sorted:
+            self._sorted[name] = sorted(self._keys.get(name, ()))
+        members = self._sorted[name]
+        return map(members.__getitem__, range(bisect_right(members, after), len(members)))
+
+    def _catch_up(self) -> None:
+        changes = self._changes
+        for key in islice(reversed(changes), len(changes) - self._seen):
+            for index, member in groups_of(key, changes[key]):
+                members = self._keys.setdefault(index, {})
+                if index in self._sorted and member not in members:
+                    insort(self._sorted[index], member)
+                members[member] = key
+        self._seen = len(changes)
