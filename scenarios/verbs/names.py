@@ -51,10 +51,10 @@ class Names:
     def __init__(self, genesis: Genesis, later_series: Iterable[Series] = ()) -> None:
         self.series: Final = {series.id: series for series in (*genesis.series, *later_series)}
         self.roles: Final = {party.id: party.role for party in genesis.parties}
+        self._unindexed: Final = {party.id: party.name for party in genesis.parties}
+        """Party -> its display name, until ``id_of`` needs it. Most plans use only ids."""
         self._ids_by_name: Final[dict[str, list[str]]] = defaultdict(list)
         """The ``name_key`` of a display name -> the parties that have it."""
-        for party in genesis.parties:
-            self._add_name(party.id, party.name)
         self._compared = 0
         """The number of known names that were searched for hints."""
         self._first_custodians: Final = {party.id: party.custodian for party in genesis.parties}
@@ -105,7 +105,7 @@ class Names:
             self.joins_us[id_] = min(at_us, self.joins_us[id_])
         elif id_ not in self.roles and id_ not in self._accounts:
             self.roles[id_] = role
-            self._add_name(id_, name)
+            self._unindexed[id_] = name
             self.joins_us[id_] = at_us
             self._owned[id_] = []
             if not can_sign:
@@ -113,10 +113,6 @@ class Names:
             # Scripts are planned before verbs, so their accounts may precede an `onboard`.
             for account, opened_by in self._early_accounts.pop(id_, ()):
                 self._note_opening(account, id_, opened_by)
-
-    def _add_name(self, party: str, name: str) -> None:
-        if name:
-            self._ids_by_name[name_key(name)].append(party)
 
     def add_account(self, id_: str, owner: str, opened_by: str) -> None:
         """Learn of an account that is opened during the run. A party's name comes to stand for it
@@ -211,6 +207,9 @@ class Names:
         """The id of the party with this display name. An id or an unknown word stays as it is."""
         if name in self.roles or name in self.account_ids or not (key := name_key(name)):
             return name
+        for id_, shown in self._unindexed.items():
+            self._ids_by_name[name_key(shown)].append(id_)
+        self._unindexed.clear()
         ids = self._ids_by_name.get(key, [])
         if len(ids) > 1:
             raise VerbError(field, f"{quoted(name)} names {' and '.join(ids)}; give one id")
