@@ -22,9 +22,9 @@ SIZES = ((60, 20), (80, 24), (120, 36), (160, 48))
 TILES = {
     "network": r"(STARTING|HEALTHY|DEGRADED|STOPPED|FORKED); \S",
     "quorum": r"(\d+ SPARE|NO SPARE|LOST|NO LEADER); (\d+ [a-z ]+, need \d+|too few links)"
-    r"|(\d+|NO) SPARE; \d+ vote, \d+ slow"
+    r"|(\d+|NO|SLOW) SPARE; \d+ vote, \d+ slow"
     r"|UNRELIABLE; (needs faulty votes|\d+ [a-z ]+, need \d+|too few links)",
-    "money": r"(SAFE|NOT SAFE|SHORTFALL|ESCAPED); \S",
+    "money": r"(SAFE|NOT SAFE|SHORTFALL|ESCAPED|OVERDUE); \S",
     "speed": r"(FLOWING|IDLE|WAITING|RESUMED|OVERLOADED|STALLED|ENDED); (wait \d|no request)",
 }
 TITLES = re.compile(

@@ -70,7 +70,9 @@ class LoadLog:
         do ``excused`` of the waiting requests."""
         window_us = max(MIN_WINDOW_US, WINDOW_BLOCKS * interval_us)
         offered = len(self.arrived_us) - bisect_right(self.arrived_us, now_us - window_us)
-        since_us = max(self._rising_since_us, from_us)
+        # After an idle time, the backlog can't have grown before the next request arrived.
+        left = bisect_right(self.left_us, self._rising_since_us)
+        since_us = max(self._rising_since_us, from_us, *self.arrived_us[left : left + 1])
         # While a block's results come in, the lag is too high. So an earlier moment must agree.
         is_growing = now_us - since_us >= window_us and all(
             self._grew(since_us, until_us, interval_us, excused)

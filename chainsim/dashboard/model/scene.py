@@ -223,6 +223,10 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return [node for node in members if self.absent.get(node) is Inability.ALONE]
 
     @cached_property
+    def unsafe_checks(self) -> list[Property]:
+        return [check for check in self.properties if check.is_unsafe]
+
+    @cached_property
     def outages(self) -> list[Outage]:
         return self.service.outages()
 

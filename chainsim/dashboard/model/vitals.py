@@ -70,6 +70,8 @@ class Quorum(NamedTuple):
     """The number of further failures that leave a working quorum; negative if there is none."""
     slow: int
     """The number of those ``voting`` that can't keep up, and so are not spare."""
+    has_only_slow_spares: bool
+    """Whether one more failure would leave a quorum, but only one that includes slow validators."""
     has_unreliable: bool
     """Whether Byzantine validators, or ones with a wrong state, vote too; ``voting`` omits them."""
     lacks_leader: bool
@@ -113,7 +115,7 @@ def network_of(scene: Scene) -> Network:
         return Network(Health.STOPPED, scene.now_us)
     # Collect the times at which the present causes of a degradation began.
     causes_us = [trouble.from_us for trouble in scene.troubles.values()]
-    causes_us += [check.at_us for check in scene.properties if check.is_unsafe]
+    causes_us += [check.at_us for check in scene.unsafe_checks]
     if scene.service.periods[-1].state != "serving":
         causes_us.append(scene.service.periods[-1].from_us)
     if (growing_us := growing_since_us(scene)) is not None:
@@ -163,7 +165,8 @@ def quorum_of(scene: Scene) -> Quorum:
     voters = (node for node in margin.taking_part if node not in scene.alone)
     slow = sum(is_too_slow(scene, node, scene.now_us - RECENT_US) for node in voters)
     # `margin.more` failures halt the network, so one fewer is spare.
-    voting, spare = len(margin.taking_part) - alone, max(0, margin.more - alone - slow - 1)
+    surplus = margin.more - alone - 1
+    voting, spare = len(margin.taking_part) - alone, max(0, surplus - slow)
     if margin.lacks_leader:
         voting = len(set(scene.committee.ids).difference(scene.absent))
     elif margin.halted:
@@ -175,17 +178,19 @@ def quorum_of(scene: Scene) -> Quorum:
     # In a halted network, mention unreliable votes only if a quorum could form with them.
     if margin.halted:
         has_unreliable = margin.needs_byzantine and not lacks_leader
-    return Quorum(voting, margin.quorum, spare, slow, has_unreliable, lacks_leader)
+    has_only_slow_spares = spare == 0 and surplus > 0
+    return Quorum(
+        voting, margin.quorum, spare, slow, has_only_slow_spares, has_unreliable, lacks_leader
+    )
 
 
 def money_safety(scene: Scene) -> Safety:
     """Judges whether money is safe, from the balances, the checks and the vaults' reports."""
     books = scene.model.money
     is_broken = books.unequal() or books.half_settled or books.overdrawn
-    is_violated = any(check.is_unsafe for check in scene.properties)
     tokens = scene.register.programme.tokens if scene.info.has_series else ()
     return Safety(
-        is_safe=not (scene.fork or is_broken or is_violated),
+        is_safe=not (scene.fork or is_broken or scene.unsafe_checks),
         short=[token for token in tokens if backed_ppm(token) is not None],
         halted=[token for token in tokens if token.is_halted],
     )

@@ -14,7 +14,7 @@ from chainsim.chain.browse.layout import Screen, text_lines
 from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.footer import item_rows, paged
-from chainsim.dashboard.panels.rows import Row, cells, fitting, length_of, row, rule, span, spread
+from chainsim.dashboard.panels.rows import Row, cells, hanging, length_of, row, rule, span, spread
 from chainsim.dashboard.sentences.situation import short_time
 from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.subjects import Subjects
@@ -95,14 +95,17 @@ def blocks(scene: Scene, width: int, height: int) -> list[Row]:
             span(f"{block.height:>{digits}}", "lead"),
             span(f"{digest} {block.transactions:>3} tx  ", "dim"),
         )
-        content, text = block.content, span("")
+        content, text, style = block.content, "", ""
         if content and (content.receipts or content.system_receipts):
             line = _receipt_line(content, 0, scene.model.subjects)
             full_text = f"refused: {line.text}" if line.refusal else line.text
-            wordings = full_text, line.brief or full_text
+            fits = length_of(head) + cell_len(full_text) < width
+            text = full_text if fits else line.brief or full_text
             style = "warn" if line.refusal else ""
-            text = span(fitting(wordings, width - 1 - length_of(head)), style)
-        rows.append(row(*head, text))
+        entry = hanging(head, text, style, width - 1, height - 1)
+        if len(rows) + len(entry) > height:
+            break
+        rows += entry
     return [rows[0], *(spread(line, (), width - 1) for line in rows[1:])]
 
 

@@ -16,7 +16,7 @@ from rich.cells import cell_len
 from chainsim.dashboard.model.facts import RunInfo
 from chainsim.dashboard.model.notices import Business
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.panels.rows import Row, length_of, row, rule, span
+from chainsim.dashboard.panels.rows import Row, hanging, length_of, row, rule, span
 from chainsim.dashboard.sentences.situation import short_time
 from chainsim.dashboard.sentences.wording import short_amount, short_price, whole_amount
 from chainsim.support.text.deals import deal_line, price_of
@@ -48,7 +48,7 @@ class Line(NamedTuple):
 
     outcome: Literal["settled", "refused", "expired", "lapsed"]
     wordings: list[str]
-    """The preferred wording comes first. If none fits, the last one is cut."""
+    """The preferred wording comes first. If none fits, the last one is wrapped."""
     coloured: Sequence[Row] = ()
     """The same wordings in colour, for a purchase."""
 
@@ -62,14 +62,24 @@ def deals_panel(scene: Scene, width: int, height: int) -> list[Row]:
     rows = [rule(row(span(title, "title")), (), width)]
     for business in reversed(scene.model.receipts):
         for line in islice(receipt_lines(scene, business), height - len(rows)):
-            when = f" {short_time(scene, business.at_us):>8} "
-            mark, style = ("", "") if line.outcome == "settled" else ("✗ ", "warn")
-            text = mark + line.fitting(width - len(when + mark))
-            fits = (wording for wording in line.coloured if length_of(wording) <= width - len(when))
-            rows.append(row(span(when, "dim"), *next(fits, row(span(text, style)))))
+            when = row(span(f" {short_time(scene, business.at_us):>8} ", "dim"))
+            entry = _line_rows(when, line, width, height - 1)
+            if len(rows) + len(entry) > height:
+                return rows
+            rows += entry
         if len(rows) == height:
             break
     return rows if len(rows) > 1 else [*rows, row(span(" no recent deal", "dim"))]
+
+
+def _line_rows(head: Row, line: Line, width: int, max_rows: int) -> list[Row]:
+    """The first wording of a line that fits beside ``head``, or else its last one, wrapped."""
+    space = width - length_of(head)
+    for wording in line.coloured:
+        if length_of(wording) <= space:
+            return [head + wording]
+    mark, style = ("", "") if line.outcome == "settled" else ("✗ ", "warn")
+    return hanging(head, mark + line.fitting(space - len(mark)), style, width, max_rows)
 
 
 def receipt_lines(scene: Scene, business: Business) -> Iterator[Line]:
@@ -168,5 +178,5 @@ def line_for_refusal(business: Business, info: RunInfo, subjects: Subjects) -> L
         return Line("refused", [*lines, f"{sender}, {brief}", brief])
     if detail := explain_refusal(receipt.detail, body, subjects):
         lines.append(f"{subject}: {detail} ({receipt.code})")
-    # The last wording is the one that gets cut if none fits.
+    # The last wording is the one that is wrapped if none fits.
     return Line("refused", [*lines, lines[1]])

@@ -183,7 +183,7 @@ def _money_rows(scene: Scene, width: int) -> list[Row]:
     words = [f"balances of {', '.join(unequal)} don't add up"] if unequal else []
     words += [f"{money.half_settled} half-settled trades"] if money.half_settled else []
     words += [f"{money.overdrawn} overdrawn"] if money.overdrawn else []
-    if broken := [p for p in scene.properties if p.is_unsafe]:
+    if broken := scene.unsafe_checks:
         names = first_few(p.name for p in sorted(broken, key=lambda p: p.kind != "money"))
         words.append(f"{join_with_and(names)} violated")
     reasons = "; ".join(words) or "honest nodes hold different ledgers"

@@ -112,7 +112,9 @@ def validators(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> l
     for node in (node for node in nodes if node.id in shown):
         name, status = scene.info.name(node.id), statuses.pop(node.id)
         leads = node.id == scene.leader and node.id not in scene.absent
-        block = node.executed if node.up else scene.lanes.height_of(node.id)
+        # A node counts a block as soon as it begins the work, but the top line only at its end.
+        executed = min(node.executed, scene.model.height)
+        block = executed if node.up else scene.lanes.height_of(node.id)
         rows.append(
             row(
                 span("▸" if node.id == selected else " ", "strong"),

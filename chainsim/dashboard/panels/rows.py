@@ -42,7 +42,7 @@ def span(text: str, style: str = "") -> Span:
 
 def row(*spans: Span | str) -> Row:
     """A row of spans; bare strings have no style."""
-    return tuple((part, "") if isinstance(part, str) else part for part in spans)
+    return tuple([(part, "") if isinstance(part, str) else part for part in spans])
 
 
 def cells(text: str, width: int) -> str:
@@ -110,6 +110,15 @@ def wrap_lines(text: str, width: int, max_lines: int) -> list[str]:
     if len(lines) > max_lines > 0:
         lines[max_lines - 1] = cells(" ".join(lines[max_lines - 1 :]), width).rstrip()
     return lines[:max_lines]
+
+
+def hanging(head: Row, text: str, style: str, width: int, max_rows: int) -> list[Row]:
+    """Wraps ``text`` beside ``head``, and indents its further rows as far."""
+    indent = length_of(head)
+    if indent + cell_len(text) <= width:
+        return [(*head, (text, style))]
+    first, *rest = wrap_lines(text, width - indent, max(1, max_rows)) or [""]
+    return [(*head, (first, style)), *(row(" " * indent, (line, style)) for line in rest)]
 
 
 def _in_ascii(text: str) -> str:

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from chainsim.dashboard.model import vitals
+from chainsim.dashboard.model.market.items import by_asset
 from chainsim.dashboard.model.market.standing import State
 from chainsim.dashboard.model.market.wording import order_noun
 from chainsim.dashboard.model.scene import Scene
@@ -158,6 +159,8 @@ def _quorum_tile(scene: Scene) -> Tile:
         counts = f"{quorum.voting} vote, {quorum.slow} slow"
         figures = [f"{counts}, need {quorum.needed}", counts, f"{quorum.slow} slow"]
         aside = f"{quorum.slow} can't keep up"
+        if quorum.has_only_slow_spares:
+            word, aside = "SLOW SPARE", "a failure may stall it"
     if scene.fork:
         hue, aside = "", "votes don't mend a fork"
     if quorum.spare < 0:
@@ -189,7 +192,7 @@ def _validator_symbols(scene: Scene) -> Iterator[tuple[str, str]]:
 
 def _money_tile(scene: Scene) -> Tile:
     safety = vitals.money_safety(scene)
-    broken = sum(check.is_unsafe for check in scene.properties)
+    broken = len(scene.unsafe_checks)
     holding = sum(not (check.breaches or check.unjudged) for check in scene.properties)
     aside = "1 check holds" if holding == 1 else f"{holding} checks hold"
     if broken:
@@ -212,6 +215,8 @@ def _money_tile(scene: Scene) -> Tile:
             sums[escape.asset] += Sum(escape.count, escape.value)
         return Tile("ESCAPED", "warn", _value_figures(scene, sums, "escaped"), aside, "warn")
     figures, style = _harm_figures(scene)
+    if style == "bad":  # Only what is overdue has this style.
+        return Tile("OVERDUE", "warn", figures, aside, style)
     if safety.halted and not style:
         halted = ", ".join(token.id for token in safety.halted)
         figures, style = [f"{halted} halted", f"{len(safety.halted)} series halted"], "warn"
@@ -220,7 +225,7 @@ def _money_tile(scene: Scene) -> Tile:
 
 def _harm_figures(scene: Scene) -> tuple[list[str], str]:
     """Returns the money tile's figures and style, for overdue orders of authorities, or for
-    overdue, waiting, failed or blocked settlements."""
+    overdue, waiting, failed or blocked settlements, or else for a growing backlog."""
     if not scene.info.has_assets:
         return ["no assets"], ""
     market, harms = scene.market, HARMS
@@ -238,6 +243,11 @@ def _harm_figures(scene: Scene) -> tuple[list[str], str]:
         sums = {asset: part for asset, part in market.standing[state].items() if part}
         if sums:
             return _value_figures(scene, sums, label), style
+    # A backlog grows for a while before its first settlement has waited longer than is normal.
+    if vitals.growing_since_us(scene) is not None:
+        sums = {asset: part for asset, part in by_asset(market.under_way).items() if part}
+        if sums:
+            return _value_figures(scene, sums, "under way"), ""
     return ["nothing overdue"], ""
 
 

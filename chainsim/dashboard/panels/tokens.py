@@ -10,6 +10,7 @@ from typing import Final
 from rich.cells import cell_len
 
 from chainsim.chain.browse.programme import Token
+from chainsim.dashboard.model.market.wording import FREEZES
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.model.vitals import backed_ppm
 from chainsim.dashboard.panels.lanes import SIDE_HUES
@@ -56,20 +57,21 @@ def tokens(scene: Scene, width: int, height: int) -> list[Row]:
     place = max(1, height - 1 - len(orders))
     rows[place:place] = orders
     if len(rows) >= height:
-        note = row(f" {len(rows) - height + 1:,} more ", span("tab ", "key"))
+        note = row(f" {len(rows) - height + 1:,} more, press ", span("tab ", "key"))
     elif len(rows) + len(extras) < height:
         rows += extras
     return [rule(row(title), note, width), *rows]
 
 
 def _freeze_rows(scene: Scene, width: int) -> list[Row]:
-    """A row with the parties whose assets are frozen, wholly or in part; none without a freeze."""
-    ids = scene.market.frozen_parties
-    if not ids:
-        return []
-    label = " under a freeze: "  # "frozen" alone is the word for a paused validator
-    names = fit_names([scene.info.party(id_) for id_ in sorted(ids)], width - len(label))
-    return [row(span(cells(label + names, width), "warn"))]
+    """A row for each kind of freeze that is in force, with the parties under it."""
+    freezes, rows = sorted(scene.market.freezes.items()), []
+    for kind, words in FREEZES.items():
+        if names := [scene.info.party(id_) for id_, freeze in freezes if freeze == kind]:
+            label = f" {words}: "
+            text = label + fit_names(names, width - len(label))
+            rows.append(row(span(cells(text, width), "warn")))
+    return rows
 
 
 def _cap_note(scene: Scene, width: int) -> Row:

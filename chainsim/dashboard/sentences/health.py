@@ -347,5 +347,5 @@ def _service_clauses(scene: Scene, level: Detail) -> Iterator[str]:
         yield "some links between validators are cut"
     if setting := _setting_clause(scene):
         yield setting
-    if any(check.is_unsafe for check in scene.properties):
+    if scene.unsafe_checks:
         yield "a rule of the ledger has been violated"

@@ -54,6 +54,8 @@ def time_words(scene: Scene, at_us: int) -> str:
     """A time, with its day unless that is today."""
     clock = scene.info.clock
     day = clock.date(at_us)
+    if scene.info.is_short and day == scene.today:  # Without seconds, 00:01 would read as one.
+        return f"{clock.rounded(at_us):%H:%M:%S}"
     if not (clock.is_real and day and scene.today) or day == scene.today:
         return clock.time(at_us)
     # A weekday is unique only within a week.

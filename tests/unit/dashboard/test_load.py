@@ -27,6 +27,17 @@ PER_SECOND = 3_600
 STEP_US = 10_000
 
 
+def test_a_backlog_after_an_idle_time_grows_only_from_its_first_arrival() -> None:
+    log = LoadLog()
+    log.arrived_us.append(0)
+    log.leave(STEP_US)
+    for at_us in range(5 * SECOND, 10 * SECOND, STEP_US):
+        log.arrived_us.append(at_us)
+        if at_us % SECOND == SECOND // 2:
+            log.leave(at_us)
+    assert log.load(10 * SECOND, 0, from_us=0, excused=0).growing_since_us == 5 * SECOND
+
+
 def queue(rates: list[int], capacity: int, interval_us: int, latency_us: int) -> dict[int, Load]:
     """The load on a model network over time. It is offered each of ``rates`` for a second, and each
     block serves as many of the requests that are ``latency_us`` old as ``capacity`` allows."""

@@ -26,6 +26,7 @@ from tests.unit.dashboard.support import (
     press,
     screen,
     small,
+    tile,
     until,
 )
 
@@ -142,7 +143,7 @@ def test_prices_and_values_are_those_of_the_stored_programme_also_after_a_rewind
     gold, bond, total, _ = box(screen(app, 200, 60), "tokens")
     assert re.fullmatch(r"GOLD 1,860,000.00 PKR \+66.07 % 300,000 oz 1.80bn USD ▁.*▇", gold)
     assert re.fullmatch(r"BOND 95.26 -4.74 % 14.00 % 218.40bn PKR 208.05bn PKR ▇+▁+", bond)
-    assert total == "market value 2.47bn USD"
+    assert total == "market value 2.47bn USD, above the cap"
     assert [party.id for party in scene.holders[:2]] == ["gulf-fund", "bank"]
     press(app, *f"g{60 * 3600}", "enter", "escape")
     assert box(screen(app, 160, 48), "tokens") == box(early, "tokens")
@@ -173,6 +174,21 @@ def test_contracts_figures_are_the_present_ones_and_reading_them_changes_no_resu
     result = finish(app.run)
     assert box(screen(app, 160, 48), "contracts")[1].startswith("repo.defaults 1 ")
     assert result.contract_figures == finish(paused(app.run.scenario, 0).run).contract_figures
+
+
+def test_a_debt_is_paid_or_overdue_whatever_calls_are_waiting() -> None:
+    text = screen(market(load("repo-default", FAST), 25 * SECOND_US), 80, 24)
+    assert tile(text, "money") == "OVERDUE; 9.50m USD overdue"
+    assert box(text, "due")[0].endswith("bank-b was due 00:00:24, not paid")
+    assert box(text, "latest deals")[0].endswith("debt paid, bank-c to bank-b")
+
+
+def test_a_contract_gives_its_reason_and_a_frozen_amount_is_no_frozen_party() -> None:
+    app = market(load("order-book", [*FAST, "seed=5"]), 27 * SECOND_US)
+    assert app.scene().market.freezes == {"bank-b": "amount"}
+    text = screen(app, 160, 48)
+    assert box(text, "holders")[0].startswith("bank-b partly frozen ")
+    assert re.match(r"refused by the contract: \w", box(text, "latest deals")[1])
 
 
 class Failing(Contract):

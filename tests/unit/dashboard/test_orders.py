@@ -60,12 +60,12 @@ def test_money_tile_names_an_overdue_order_until_the_ledger_executes_it() -> Non
     assert "overdue" not in tile(screen(app, 80, 24), "money")
     until(app.run, 65 * SECOND_US)
     text = screen(app, 80, 24)
-    assert tile(text, "money") == "SAFE; freeze overdue"
+    assert tile(text, "money") == "OVERDUE; freeze overdue"
     assert cause(text).endswith("; 1 freeze is overdue.")
     assert re.search(r"OVERDUE +Regulator.* freeze", screen(in_view(app, "market"), 80, 24))
     assert "Money" in screen(in_view(app, "consensus"), 200, 60)  # it lists overdue settlements
     until(app.run, 114 * SECOND_US)
-    assert tile(screen(app, 80, 24), "money") == "SAFE; 3 orders overdue"
+    assert tile(screen(app, 80, 24), "money") == "OVERDUE; 3 orders overdue"
     until(app.run, 119 * SECOND_US)
     assert "overdue" not in tile(screen(app, 80, 24), "money")
 

@@ -109,7 +109,7 @@ def test_a_class_counts_each_holder_once_and_adds_no_different_commodities() -> 
 def test_market_view_shows_the_shares_and_holdings_of_the_selected_party() -> None:
     first, *_, note = box(screen(in_view(market(), "market"), 160, 48), "holders")
     assert first == "▸ash 602 494 67 % 100 % 100 % -298"
-    assert note == "ash holds 100 USD B0, 200 USD B1, 2 oz GOLD"
+    assert note == "ash holds 100 USD B0 (face value), 200 USD B1 (face value), 2 oz GOLD"
 
 
 def test_holdings_after_a_fork_are_those_of_the_measured_branch() -> None:
@@ -154,7 +154,7 @@ def test_tokens_that_do_not_fit_are_counted_and_a_second_issue_shows_no_refusal(
     for line in ("issue 100 oz GOLD to asia-fund", "crash exchange-b"):
         press(app, ":", *line, "enter")
     until(app.run, 12_000_000)
-    assert re.search(r"tokens ─+ \d more tab ", screen(app, 80, 24))
+    assert re.search(r"tokens ─+ \d more, press tab ", screen(app, 80, 24))
     assert "is fixed" not in screen(app, 200, 60)
 
 

@@ -55,7 +55,8 @@ def test_both_views_and_the_summary_on_quitting_agree(hour, state, column) -> No
     if state == "late":
         assert "in total = 100 EUR settled late so far" in box(opening, "history")
     else:
-        assert tile(opening, "money") == f"SAFE; 100 EUR {state}"
+        word = "OVERDUE" if state == "overdue" else "SAFE"
+        assert tile(opening, "money") == f"{word}; 100 EUR {state}"
     (line,) = app.run.leave().money.totals
     assert line.part(column).value == line.due.value == 100_00
 
@@ -90,6 +91,7 @@ def test_small_screen_lists_overdue_payments_before_larger_waiting_ones(count: i
     app = at(TOO_SHORT + steps, 17.75)
     shown = screen(app, 80, 24)
     assert f" {count + 99}.00 EUR overdue; 750.00 EUR waiting " in shown
-    assert f"↓ {count + 5 - len(re.findall('OVERDUE|WAITING +1', shown))} more" in shown
+    due = " ".join(box(shown, "due"))
+    assert f"↓ {count + 5 - len(re.findall('OVERDUE|WAITING +1', due))} more" in shown
     states = re.findall("(OVERDUE|WAITING) +1", screen(app, 200, 60))
     assert states == ["OVERDUE"] * count + ["WAITING"] * 5

@@ -55,9 +55,9 @@ def test_a_validator_that_cannot_keep_up_is_no_spare(fault: str, slow: int) -> N
     assert (quorum.voting, quorum.slow, quorum.spare) == (4, slow, 1 - slow)
 
 
-def test_a_slow_disk_leaves_no_spare_from_its_start_until_it_is_repaired() -> None:
+def test_a_slow_disk_leaves_a_slow_spare_from_its_start_until_it_is_repaired() -> None:
     app = under("slow-fsync node=v2 factor=400 at=100ms for=1s", at_us=150_000)
-    assert tile(screen(app, 80, 24), "quorum") == "NO SPARE; 4 vote, 1 slow"
+    assert tile(screen(app, 80, 24), "quorum") == "SLOW SPARE; 4 vote, 1 slow"
     until(app.run, 4 * SECOND)
     assert quorum_of(app.scene()).spare == 1
 

@@ -7,7 +7,8 @@ once, so the cost of a frame doesn't grow with the length of the run.
 
 from collections import deque
 from collections.abc import Iterable, Mapping
-from typing import Final
+from operator import attrgetter
+from typing import Final, Literal
 
 import msgspec
 
@@ -31,6 +32,9 @@ from scenarios.plan.order import body_of
 MAX_NAME_LENGTH: Final = 40
 KEPT: Final = 100
 """The number of finished payments that are kept for display."""
+
+Freeze = Literal["account", "amount"]
+"""Whether a freeze covers whole accounts, or only an amount in them."""
 
 
 class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
@@ -73,12 +77,15 @@ class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
         return [item.overdue_order for item in self.held if item.overdue_order]
 
     @property
-    def frozen_parties(self) -> set[str]:
-        """The parties whose assets an authority has frozen, wholly or in part."""
+    def freezes(self) -> dict[str, Freeze]:
+        """The parties whose assets an authority has frozen, each with its widest freeze."""
         books, owner = self.books, self.table.owner
-        ids = {party or owner(account) for account, party in books.full_freezes}
-        ids.update(owner(account) for (account, _), orders in books.orders.items() if orders)
-        return ids
+        freezes: dict[str, Freeze] = {
+            owner(account): "amount" for (account, _), orders in books.orders.items() if orders
+        }
+        for account, party in books.full_freezes:
+            freezes[party or owner(account)] = "account"
+        return freezes
 
     def name(self, party: str) -> str:
         """A party's name as in the report, or its id if that name would fill a whole box."""
@@ -142,7 +149,7 @@ class MarketReader:
         finished = list(items_of_rows(finished_rows, steps, self._valuation))
         items = list(items_of_rows(table.rows, steps, self._valuation))
         items += items_of_steps(steps, (*finished, *items), now_us - table.normal_wait.at(now_us))
-        self._finished.extend(sorted(finished, key=_ended_us))
+        self._finished.extend(sorted(finished, key=attrgetter("ended_us")))
         ended, held, under_way, upcoming = [], [], [], []
         for item in items:
             waited_us = 0 if item.planned_us is None else now_us - item.planned_us
@@ -161,7 +168,7 @@ class MarketReader:
         blocked = [*self._blocked, *blocked_rows(items if run.over else ended, table)]
         shown = [*self._finished, *(item for item in ended if not item.is_routine)]
         return Market(
-            ended=sorted(shown, key=_ended_us, reverse=True),
+            ended=sorted(shown, key=attrgetter("ended_us"), reverse=True),
             held=sorted(held, key=lambda item: (not item.is_overdue, -item.worth)),
             under_way=sorted(under_way, key=lambda item: -item.worth),
             upcoming=sorted(upcoming, key=lambda item: (item.planned_us is None, item.planned_us)),
@@ -216,7 +223,3 @@ def _extended_until_us(table: SettlementTable) -> int | None:
         ):
             return clock.hours.extended(overtime.close_us, clock.extension_us)
     return None
-
-
-def _ended_us(item: Item) -> int:
-    return item.ended_us or 0

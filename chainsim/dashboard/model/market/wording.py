@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.dashboard.model.market.items import Item
-from chainsim.dashboard.model.market.reader import Market
+from chainsim.dashboard.model.market.reader import Freeze, Market
 from chainsim.dashboard.model.market.standing import State
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.settlements import obligations as row_wording
@@ -17,13 +17,14 @@ from chainsim.results.figures.money.worst_rows import summarise
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.wording.settlements import LABELS as OUTCOME_LABELS
 from chainsim.results.wording.settlements import on_time
+from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.refusals import REFUSALS
 from chainsim.support.text.scales import spoken
 from chainsim.support.text.transactions import transaction_line
 from nodes.ledger.transactions import NOUNS, ForcedTransfer, Transfer
-from nodes.ledger.values.codes import OK
+from nodes.ledger.values.codes import E_CONTRACT, OK
 from scenarios.plan.order import body_of
 from scenarios.values.client_ids import party_of
 from scenarios.verbs.spec import NEEDLESS
@@ -38,6 +39,8 @@ LABELS: Final[dict[State, str]] = {
     "on_time": "settled",
     "open": "open",
 }
+FREEZES: Final[dict[Freeze, str]] = {"account": "under a freeze", "amount": "partly frozen"}
+"""The label of a party. "Frozen" alone is the word for a paused node."""
 
 
 def harm(market: Market) -> str:
@@ -75,6 +78,8 @@ def subject(market: Market, item: Item) -> str:
         return f"auction {row.reference} (face value)"
     if row.kind == "allotment" and row.reference in market.books.auctions:
         return f"auction {row.reference}"
+    if row.kind == "debt" and row.settled_us is not None:
+        return f"debt paid, {_payers_to_payees(market, item)}"
     if row.kind in ("trade", "mint", "burn", "seizure", "debt"):
         return f"{row.kind}, {_payers_to_payees(market, item)}"
     return row_wording.subject(summarise(item.rows, market.table.clock.day_us).totals[0])
@@ -116,6 +121,8 @@ def result(market: Market, item: Item) -> tuple[str, str]:
             return "not in the chain", "warn"
         if item.step.reason == NEEDLESS:
             return ("withdrawn" if _is_vote_of_admission(item.step) else "not needed"), "dim"
+        if item.step.code == E_CONTRACT and item.step.detail:
+            return f"refused by the contract: {sanitise_line(item.step.detail)}", "bad"
         reason = item.step.code or item.step.reason
         refusal = f"refused: {REFUSALS.get(reason, reason)}"
         return ("accepted", "ok") if item.step.succeeded else (refusal, "bad")
@@ -138,6 +145,9 @@ def result(market: Market, item: Item) -> tuple[str, str]:
 def describe_obstacle(market: Market, item: Item) -> str:
     """Says what a waiting item waits for, such as ``waits for Bank A (down)``."""
     step = item.step
+    # Only a contract knows which call would pay a debt, so an attempt may well be under way.
+    if item.rows and item.rows[0].kind == "debt":
+        return "not paid"
     # If no transaction for the item is due yet, report the last attempt, if there was one.
     if step is None or step.due_us > market.table.until_us:
         attempt = item.rows[0].plan.attempt

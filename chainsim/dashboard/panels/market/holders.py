@@ -7,6 +7,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from chainsim.dashboard.model.market.parties import Party
+from chainsim.dashboard.model.market.reader import Freeze
+from chainsim.dashboard.model.market.wording import FREEZES
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.market import boxes
 from chainsim.dashboard.panels.market.boxes import Column, Contents, Rows, paragraph
@@ -28,8 +30,8 @@ def holders(scene: Scene, width: int, height: int) -> Rows:
     selected = next((party for party in scene.holders if party.client == scene.party), None)
     if selected and selected not in parties:
         parties.append(selected)
-    frozen = scene.market.frozen_parties
-    names = [_name(scene, party, party is selected, party.id in frozen) for party in parties]
+    freezes = scene.market.freezes
+    names = [_name(scene, party, party is selected, freezes.get(party.id)) for party in parties]
     # Cash and tokens may push a name into a row of its own, but the other columns may not.
     groups = _columns(scene, parties)
     columns = boxes.fitting_columns(groups[:2], width - len(" holders "))
@@ -48,12 +50,12 @@ def holders(scene: Scene, width: int, height: int) -> Rows:
     return boxes.box("holders", contents, width, height, scene.page)
 
 
-def _name(scene: Scene, party: Party, is_selected: bool, is_frozen: bool) -> Row:
+def _name(scene: Scene, party: Party, is_selected: bool, freeze: Freeze | None) -> Row:
     """A party's name, after the mark of the selection and before its troubles."""
     name = span(scene.market.name(party.id), "selected" if is_selected else "")
     tags = [span(f" {party.absence.upper()}", "bad")] if party.absence else []
-    if is_frozen:
-        tags.append(span(" under a freeze", "warn"))
+    if freeze:
+        tags.append(span(f" {FREEZES[freeze]}", "warn"))
     return row("▸" if is_selected else " ", name, *tags)
 
 
@@ -116,5 +118,11 @@ def _holdings(scene: Scene, party: Party) -> str:
     """Lists a party's tokens and foreign cash; empty if it has none."""
     balances, units = scene.register.holdings[party.id], scene.model.subjects.units
     assets = sorted((+balances).keys() - {scene.market.currency})
-    held = join_capped([named_amount(balances[id_], id_, units) for id_ in assets], MAX_TOKENS)
+    amounts = []
+    for id_ in assets:
+        series = scene.register.series.get(id_)
+        # Beside the column of market values, a bond's amount of money would read as another one.
+        remark = " (face value)" if series and not series.metal else ""
+        amounts.append(named_amount(balances[id_], id_, units) + remark)
+    held = join_capped(amounts, MAX_TOKENS)
     return f"{scene.market.name(party.id)} holds {held}" if assets else ""

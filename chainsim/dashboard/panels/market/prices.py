@@ -54,13 +54,16 @@ def prices(scene: Scene, width: int, height: int) -> Rows:
         entry.extend(paragraph(trouble, "warn", width, 3))
     label = " price so far " if chart_cells > len("price so far") else " chart "
     headings += row(span("─" * (chart_cells + 1 - len(label)), "rule"), span(label, "head"))
-    contents = Contents(
-        entries,
-        len(everything),
-        headings,
-        alerts=[ledger_note(scene, width), licences(scene, width, lost=True)],
-        notes=[*_totals(scene, width), limits(scene, width), licences(scene, width, lost=False)],
-    )
+    alerts = [ledger_note(scene, width), licences(scene, width, lost=True)]
+    notes = [limits(scene, width), licences(scene, width, lost=False)]
+    if scene.register.programme.cap:
+        notes.insert(0, paragraph(f"cap {cap_gauge(scene)}", "", width))
+    value, is_above_cap = _market_value(scene)
+    if is_above_cap:
+        alerts.append(paragraph(f"{value}, above the cap", "warn", width))
+    else:
+        notes.insert(0, paragraph(value, "", width))
+    contents = Contents(entries, len(everything), headings, alerts, notes)
     return boxes.box("tokens", contents, width, height, scene.page)
 
 
@@ -101,14 +104,14 @@ def ledger_note(scene: Scene, width: int) -> Rows:
     return []
 
 
-def _totals(scene: Scene, width: int) -> list[Rows]:
-    """The notes on the market value of all tokens in dollars, and on the use of the cap."""
-    programme, notes = scene.register.programme, []
+def _market_value(scene: Scene) -> tuple[str, bool]:
+    """States the market value of all tokens in dollars, if any, and whether it exceeds the cap."""
+    programme = scene.register.programme
     values = [scene.prices.listing(token).token for token in programme.tokens]
-    if (total := total_value(values)).minor:
-        bound = "" if all(value.market_value for value in values) else "at least "
-        amount = short_amount(total.minor, total.asset, scene.model.subjects.units)
-        notes.append(paragraph(f"market value {bound}{amount}", "", width))
-    if programme.cap:
-        notes.append(paragraph(f"cap {cap_gauge(scene)}", "", width))
-    return notes
+    total = total_value(values)
+    if not total.minor:
+        return "", False
+    bound = "" if all(value.market_value for value in values) else "at least "
+    amount = short_amount(total.minor, total.asset, scene.model.subjects.units)
+    is_above_cap = programme.cap is not None and total.minor > programme.cap.minor
+    return f"market value {bound}{amount}", is_above_cap

@@ -39,7 +39,15 @@ def staged_load_text(load: ServedLoad, moment: Callable[[int], str]) -> str:
     return "\n".join(filter(None, lines))
 
 
-def onset(load: ServedLoad) -> str:
+def passing_backlog(load: ServedLoad) -> str:
+    """Says briefly how the largest backlog of a load began, and whether it cleared."""
+    spell = load.largest_spell
+    assert spell is not None
+    ending = "did not clear" if spell.cleared_us is None else "cleared later"
+    return f"a backlog {_onset(load)}, and {ending}"
+
+
+def _onset(load: ServedLoad) -> str:
     """Says at which offered rate the largest backlog of a load began to grow."""
     spell = load.largest_spell
     assert spell is not None
@@ -53,7 +61,7 @@ def _backlog_text(load: ServedLoad, moment: Callable[[int], str]) -> str:
     if largest is None:
         return "no backlog grew" if load.keeps_up is not False else ""
     clearing = _clearing(load, largest, moment)
-    text = f"backlog {onset(load)} ({moment(largest.from_us)}), and {clearing}"
+    text = f"backlog {_onset(load)} ({moment(largest.from_us)}), and {clearing}"
     others = [spell for spell in load.spells if spell is not largest]
     if not others:
         return text

@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, Literal, NamedTuple
 
-from chainsim.report.wording.network.load_stages import onset
+from chainsim.report.wording.network.load_stages import passing_backlog
 from chainsim.report.wording.network.steady_load import offer
 from chainsim.report.wording.outcome.shortfalls import shortfall_clause
 from chainsim.results.figures.run_result import RunResult
@@ -95,7 +95,7 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             offers = join_with_and(first_few(map(offer, loads_that_fell_behind(run))))
             yield Phrase(concern, f"the network falls behind a load of {offers}")
         elif concern == "backlog":
-            yield Phrase(concern, f"a backlog {onset(loads_with_a_passing_backlog(run)[0])}")
+            yield Phrase(concern, passing_backlog(loads_with_a_passing_backlog(run)[0]))
         elif concern == "unmet":
             yield unmet(run)
         elif concern == "doubt":
