@@ -4,6 +4,8 @@ A *receipt* is the ledger's result of a transaction, and a *posting* is one chan
 the conditions of queries, ``r`` is the table of receipts, and ``t`` that of transactions.
 """
 
+import json
+from collections import defaultdict
 from collections.abc import Collection, Iterator
 from functools import cached_property
 from typing import Final, NamedTuple
@@ -175,6 +177,21 @@ def postings(database: Database, **columns: object) -> list[PostingRow]:
     fields = ", ".join(PostingRow._fields)
     query = f"SELECT {fields} FROM postings WHERE {_equal(columns)} ORDER BY rowid"
     return list(map(PostingRow._make, database.select(query, *columns.values())))
+
+
+def postings_by_receipt(
+    database: Database, heights: Collection[int]
+) -> dict[tuple[int, int], list[PostingRow]]:
+    """The postings of these blocks, by their receipt's height and position. No index covers
+    those columns, so each call scans the table, and should serve many receipts."""
+    fields = ", ".join(PostingRow._fields)
+    # One JSON array stands for all heights, because SQLite limits the number of parameters.
+    condition, array = "height IN (SELECT value FROM json_each(?))", json.dumps(list(heights))
+    query = f"SELECT {fields} FROM postings WHERE {condition} ORDER BY rowid"
+    by_receipt = defaultdict(list)
+    for row in map(PostingRow._make, database.select(query, array)):
+        by_receipt[row.height, row.position].append(row)
+    return by_receipt
 
 
 def balances(database: Database, **columns: object) -> dict[tuple[str, str, str], int]:

@@ -53,10 +53,10 @@ _MISMATCH: Final = "The stored balances don't follow from the blocks; chainsim v
 class Holdings:
     """The accounts and assets of one chain."""
 
-    def __init__(self, entries: Entries) -> None:
+    def __init__(self, entries: Entries, *, for_screens: bool) -> None:
         self._entries: Final = entries
         self._source: Final = entries.source
-        self._statements: Final = Statements(entries)
+        self._statements: Final = Statements(entries, for_screens=for_screens)
         self._restrictions: Final = Restrictions(entries)
 
     @cached_property
@@ -83,14 +83,13 @@ class Holdings:
             accounts = sorted(account for account, holder in owners.items() if holder == name)
             owner, sent = name, self._entries.sent_by(name)
         statements: list[Statement] = []
+        notes = source.state_notes
         for account in accounts:
             stored = self._group_into_holdings(lookup.balances(source.database, account=account))
-            statements += self._statements.of(account, self._opening[account], stored)
-        notes = source.state_notes
-        for statement in statements:
-            end = statement.lines[-1].balance if statement.lines else statement.opening
-            if end != statement.closing:
-                notes = (*source.state_notes, _MISMATCH)
+            for statement, end in self._statements.of(account, self._opening[account], stored):
+                statements.append(statement)
+                if end != statement.closing.minor:
+                    notes = (*source.state_notes, _MISMATCH)
         # A party and another party's account can have the same id.
         if source.is_shadowed(name):
             notes += (

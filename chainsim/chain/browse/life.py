@@ -25,7 +25,7 @@ from chainsim.chain.browse.entries import QUEUEING, Entries, id_of, references_o
 from chainsim.chain.browse.held_requests import holds
 from chainsim.chain.browse.outcomes import Stage
 from chainsim.chain.browse.values import Event, Posting, ShownEntry, Transaction
-from chainsim.chain.lookup import ReceiptRow, RequestRow
+from chainsim.chain.lookup import PostingRow, ReceiptRow, RequestRow
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.support.text.names import names, node_display_name
 from chainsim.support.text.quantities import seconds
@@ -74,8 +74,12 @@ class Lives:
             self._wait_span_us(request)[1] for _, request in rows if request and request.was_held
         ]
         held = holds(self._source, max(held_ends_us)) if held_ends_us else {}
-        pairs = zip(entries, rows, strict=True)
-        return [self._build_transaction(entry, *row, records, held) for entry, row in pairs]
+        heights = {receipt.height for receipt, _ in rows if receipt}
+        postings = lookup.postings_by_receipt(self._source.database, heights)
+        return [
+            self._build_transaction(entry, *row, records, held, postings)
+            for entry, row in zip(entries, rows, strict=True)
+        ]
 
     def _rows(self, entry: ShownEntry) -> tuple[ReceiptRow | None, RequestRow | None]:
         """An entry's receipt and its client's record; either may be missing."""
@@ -99,6 +103,7 @@ class Lives:
         request: RequestRow | None,
         records: list[Record],
         held: dict[RequestRow, str],
+        postings: dict[tuple[int, int], list[PostingRow]],
     ) -> Transaction:
         """Adds the life, the postings and the notes to one entry. ``records`` are sorted by time,
         and ``held`` says what each request that was held back had waited for."""
@@ -129,7 +134,7 @@ class Lives:
             if request:
                 events += self._proposals(receipt.height, request, records)
             events += self._chain_events(receipt)
-            rows = lookup.postings(source.database, height=entry.height, position=entry.position)
+            rows = postings.get((receipt.height, receipt.position), ())
             fields["postings"] = tuple(
                 Posting(row.account, row.partition, source.amount(row.delta, row.asset))
                 for row in rows

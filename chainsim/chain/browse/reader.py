@@ -41,14 +41,15 @@ summary or the requests that are in no block, which describe the whole run."""
 class Chain(GivesHints):
     """A stored chain. Its methods raise ``Refused`` for an unknown name or an unreadable file."""
 
-    def __init__(self, source: Source, owner: object = None) -> None:
-        """``owner`` is kept alive, because an unsaved run deletes its folder when it is freed."""
+    def __init__(self, source: Source, owner: object = None, *, for_screens: bool = False) -> None:
+        """``owner`` is kept alive, because an unsaved run deletes its folder when it is freed.
+        ``for_screens`` leaves out the ``lines`` of statements, which no screen shows."""
         self._owner: Final = owner
         self._source: Final = source
         self._entries: Final = Entries(source)
         self._blocks: Final = BlockReader(self._entries)
         self._lives: Final = Lives(self._entries, self._blocks)
-        self._search: Final = Search(self._entries, self._blocks)
+        self._search: Final = Search(self._entries, self._blocks, for_screens=for_screens)
 
     def at(self, when: When) -> Chain:
         """The chain as of a block, a time or the end of a date, as with ``show --at``."""

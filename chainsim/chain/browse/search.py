@@ -101,11 +101,11 @@ class NotFound(Refused):
 class Search:
     """Resolves names on one chain."""
 
-    def __init__(self, entries: Entries, blocks: BlockReader) -> None:
+    def __init__(self, entries: Entries, blocks: BlockReader, *, for_screens: bool) -> None:
         self._entries: Final = entries
         self._source: Final = entries.source
         self._blocks: Final = blocks
-        self._holdings: Final = Holdings(entries)
+        self._holdings: Final = Holdings(entries, for_screens=for_screens)
 
     @cached_property
     def _contracts(self) -> dict[str, DeployedContract]:

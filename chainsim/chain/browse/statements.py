@@ -29,7 +29,9 @@ if TYPE_CHECKING:
 class Statements:
     """The statements of one chain."""
 
-    def __init__(self, entries: Entries) -> None:
+    def __init__(self, entries: Entries, *, for_screens: bool) -> None:
+        """``for_screens`` leaves out the lines for receipts, since a screen shows only deals."""
+        self._for_screens: Final = for_screens
         self._entries: Final = entries
         self._source: Final = entries.source
 
@@ -82,14 +84,17 @@ class Statements:
 
     def of(
         self, account: str, openings: Counter[str], stored: list[Holding]
-    ) -> Iterator[Statement]:
-        """Yields an account's statements, given its opening and its stored balances."""
+    ) -> Iterator[tuple[Statement, int]]:
+        """Yields an account's statements, given its opening and its stored balances. Each comes
+        with the balance to which its postings add up, in minor units."""
         database, amount = self._source.database, self._source.amount
         # (asset, height, position) -> partition -> change
         changes: dict[tuple[str, int, int], Counter[str]] = defaultdict(Counter)
+        ends = openings.copy()
         for row in lookup.postings(database, account=account):
+            ends[row.asset] += row.delta
             changes[row.asset, row.height, row.position][row.partition] += row.delta
-        receipts = lookup.receipts_in_account_blocks(database, account)
+        receipts = [] if self._for_screens else lookup.receipts_in_account_blocks(database, account)
         closing = {holding.balance.asset: holding for holding in stored}
         deals = defaultdict(list)
         for deal in self._deal_book.lines({account: openings}):
@@ -111,7 +116,7 @@ class Statements:
                         )
                     )
             end = closing.get(asset, Holding(account, None, amount(0, asset), {}))
-            yield Statement(
+            statement = Statement(
                 account,
                 asset,
                 amount(opening, asset),
@@ -122,6 +127,7 @@ class Statements:
                 reservations=tuple(self._reservations[account, asset]) if state else None,
                 custodian=record.custodian if record and record.custodian else None,
             )
+            yield statement, ends[asset]
 
     def _receipt_id_and_text(
         self, receipts: list[ReceiptRow], index: int, account: str, asset: str

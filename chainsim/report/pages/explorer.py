@@ -76,7 +76,7 @@ class Explorer:
             accounts = [link(id_, "account") for id_ in source.subjects.owners]
             accounts += [Link(id_, source.party_target(id_)) for id_ in source.parties]
             has_rows = {"parties": bool(source.parties), "assets": bool(assets)}
-        self._chain: Final = Chain(source)
+        self._chain: Final = Chain(source, for_screens=True)
         self._cut: Final[list[str]] = []
         """A phrase such as "40 of 900 blocks" for each kind of screen that didn't fit in full."""
         home = self._chain.blocks.screen()
