@@ -11,6 +11,7 @@ from chainsim.simulation.environment import Environment
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.host_base import NodeSpec
 from chainsim.simulation.network.datagrams import Network
+from chainsim.simulation.work_log import WorkLog
 from chainsim.trace.records import Record
 from consensus.crypto import Signer
 from consensus.declaration import Declaration
@@ -54,6 +55,7 @@ class Cluster(Environment[SimHost], Protocol):
     protocol: Declaration
     signer_of: Callable[[NodeId], Signer] | None
     last_proposal: Proposal | None
+    work_log: WorkLog | None
 
     @property
     def network(self) -> Network: ...

@@ -61,9 +61,9 @@ class Processor(HostBase):
 
     # fmt: off
     __slots__ = (
-        "_cpu", "_fired_us", "_firings", "_world", "busy_until_us", "cores", "count", "factor_ppm",
-        "handler", "inbox", "ingress", "node", "outbox", "recoveries", "released", "slowed_by",
-        "timers", "verify_us", "violations", "wake_id", "work_watched",
+        "_cpu", "_fired_us", "_firings", "_world", "busy_until_us", "computed", "cores", "count",
+        "factor_ppm", "handler", "inbox", "ingress", "node", "outbox", "recoveries", "released",
+        "slowed_by", "timers", "verify_us", "violations", "wake_id", "work_watched",
     )
     # fmt: on
 
@@ -74,6 +74,8 @@ class Processor(HostBase):
         cores = self._cpu.cores or 1
         self.cores: Final = Cores(self._cpu, cores) if cores > 1 else None
         self.verify_us: Final = self._cpu.verify
+        self.computed: Final = {"signatures": 0, "transactions": 0}
+        """How many of each the CPU was charged for. The rest of its time went on verifying."""
         self.node: Node | None = None
         self.handler: Callable[[Event], list[do.Effect]] = dead_handler
         self.count: Callable[[Message, int], int] = no_fast_path
@@ -349,16 +351,18 @@ class Processor(HostBase):
         return end_us - now_us
 
     def cost_us(self, start_us: int, effects: list[do.Effect]) -> int:
-        """CPU time charged by the ``Compute`` entries of ``effects``."""
+        """Count the ``Compute`` entries of ``effects``, and return the CPU time they take."""
         cost_us = 0
         for effect in effects:
             if type(effect) is Compute:
                 prices = self._cpu
-                cost_us += (
-                    effect.verifications * prices.verify
-                    + effect.signatures * prices.sign
-                    + effect.transactions * prices.execute
-                )
+                cost_us += effect.verifications * prices.verify
+                if effect.signatures:
+                    cost_us += effect.signatures * prices.sign
+                    self.computed["signatures"] += effect.signatures
+                if effect.transactions:
+                    cost_us += effect.transactions * prices.execute
+                    self.computed["transactions"] += effect.transactions
         if cost_us and self.slowed_by:
             cost_us = self.slowed(start_us, cost_us)
         return cost_us

@@ -36,9 +36,9 @@ class Repetition:
         self._records: list[MessageMoved | Worked] = []
         """The detailed records of the sampled period, if anyone subscribes to them."""
         self._is_recording = False
-        self._added: Final[tuple[Counter[Any], Counter[Any]]] = Counter(), Counter()
-        """The (sent, dropped) counts from ``add_broadcasts``. ``totals`` subtracts them, so that
-        they aren't repeated as part of a sample."""
+        self._added: Final[tuple[Counter[Any], ...]] = Counter(), Counter(), Counter()
+        """The (sent, bytes, dropped) counts from ``add_broadcasts``. ``totals`` subtracts them, so
+        that they aren't repeated as part of a sample."""
 
     def listen(self) -> None:
         """Subscribe to the detailed records that other subscribers already want."""
@@ -68,6 +68,9 @@ class Repetition:
     def repeat(self, first: Totals, last: Totals, since_us: int, times: int) -> None:
         """Add the sample between ``first`` and ``last`` to the statistics ``times`` times, for the
         skipped time that begins at ``since_us``."""
+        log = self._world.work_log
+        if log is not None:
+            log.mark(since_us)
         for counter, before, after in zip(self._counters(), first.counts, last.counts, strict=True):
             for key, count in after.items():
                 counter[key] += times * (count - before.get(key, 0))
@@ -79,6 +82,8 @@ class Repetition:
         ):
             meter.repeat(since_us, period_us, times, end_us - start_us)
         until_us = since_us + times * period_us
+        if log is not None:
+            log.mark_period(since_us, until_us)
         self._world.recorder.detail(Repeated(until_us, "", since_us, times, tuple(self._records)))
 
     def add_broadcasts(
@@ -96,8 +101,11 @@ class Repetition:
         down = [id_ for id_ in receivers if not network.hosts[id_].up]
         up = [id_ for id_ in receivers if id_ not in down]
         network.skipped += total * len(receivers)
-        for sent, dropped in ((network.sent, network.dropped), self._added):
+        size = sum(times * request.wire_size for request, times in repeats)
+        live = network.sent, network.sent_bytes, network.dropped
+        for sent, sent_bytes, dropped in (live, self._added):
             sent[Request] += total * len(receivers)
+            sent_bytes[Request] += size * len(receivers)
             dropped[Request, cause] += total * len(down)
         if not recorder.messages:
             return
@@ -115,14 +123,15 @@ class Repetition:
             recorder.detail(Repeated(until_us, "", since_us, times, records))
 
     def _counters(self) -> list[dict[Any, int]]:
-        """All live counters that grow in idle time: of traffic, and of the active faults'
-        effects."""
+        """All live counters that grow in idle time: of traffic, of CPU work, and of the active
+        faults' effects."""
         network = self._world.network
         touched = [window.touched for window in self._faults.active]
         effects = (fault.counts for fault in touched)
         deeds = (node.counts for fault in touched for node in fault.nodes.values())
-        traffic = network.sent, network.dropped, network.transmission.duplicated
-        return [*traffic, self._world.rejected, *effects, *deeds]
+        traffic = network.sent, network.sent_bytes, network.dropped, network.transmission.duplicated
+        computed = (host.computed for host in self._world.validators)
+        return [*traffic, *computed, self._world.rejected, *effects, *deeds]
 
     def _meters(self) -> list[Meter]:
         return [meter for host in self._world.validators for meter in host.meters()]

@@ -40,6 +40,7 @@ from chainsim.simulation.settings import SimulationError, WorldSettings
 from chainsim.simulation.skipping import Skipper
 from chainsim.simulation.status import MessageCounts, Progress, WorldKind
 from chainsim.simulation.trace_emitter import TraceEmitter
+from chainsim.simulation.work_log import WorkLog
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Record
 from consensus.accountability.rejections import Rejection
@@ -122,6 +123,8 @@ class World:
         """Derives the key of an outsider from its name."""
         self.last_proposal: Proposal | None = None
         """The proposal that was sent last, which an outsider overhears."""
+        self.work_log: WorkLog | None = None
+        """If set before the run, it logs the traffic and CPU work until ``close``."""
         self.rejected: Counter[Rejection] = Counter()
         """The forgeries that nodes have rejected, once per receiver. The count doesn't affect the
         hash of the run's trace."""
@@ -439,6 +442,8 @@ class World:
         faults end as planned. The run may continue, to settle open requests."""
         self.skipper.resume(self.now_us + 1)
         self.skipper.retransmissions.release_all(self.now_us)
+        if self.work_log is not None and not self.closed:
+            self.work_log.close(self.now_us)
         self.closed, self._closed_us = True, self.now_us
         self.faults.close()
         # Records wait for the disk, in case a crash undoes their step. Without this, the checks

@@ -55,8 +55,8 @@ def command(run: str, target: Path | None, format_: str | None) -> None:
     """Render a recorded run as an offline HTML page, a Perfetto trace, or charts.
 
     RUN is a path, a unique prefix of a name in runs/, or @last. The run is replayed to trace its
-    messages. If the replay differs, or the run has thousands of blocks, the page shows the recorded
-    data and lists what is missing.
+    messages, unless it stored them. If the replay differs, or would take thousands of blocks, the
+    page shows the recorded data and lists what is missing.
 
     Charts are drawn from the recording: one PDF page, PNG file or SVG file per chart.
     """

@@ -186,6 +186,7 @@ def page(observed: Observed) -> str:
             nodes=observed.nodes,
             validators=observed.validators,
             recording=recording,
+            is_stored=observed.is_stored,
             messages=bool(observed.messages.flights),
             sized=recording is None or recording.traced,
             version=__version__,

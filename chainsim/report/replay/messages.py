@@ -21,6 +21,7 @@ from typing import Any, Final
 
 import msgspec
 
+from chainsim.simulation.network.message_sample import MAX_FLIGHTS
 from chainsim.support.text.foreign import sanitise_text
 from chainsim.trace.records import Handled, MessageMoved, Skipped
 from consensus.declaring.external import Packet
@@ -28,8 +29,8 @@ from consensus.effects import Broadcast, Send
 from consensus.events import Receive
 from consensus.messages import Message, Request, Status
 
-BUDGET: Final = 36_000
-"""Limit on drawn messages, at about 30 bytes each, so that browsers redraw smoothly."""
+BUDGET: Final = MAX_FLIGHTS
+"""Limit on drawn messages."""
 
 NEAR_US: Final = 400_000
 BEFORE_US: Final = 20_000
@@ -101,6 +102,8 @@ class MessageLog:
         self.sent: Final[Counter[str]] = Counter()
         self._budget = budget
         self._has_skipped = False
+        self._estimated = 0
+        """The part of ``sent`` that stands for skipped idle time."""
         self._groups: dict[tuple[str, bool], SampleGroup] = defaultdict(SampleGroup)
         """The groups by (type, whether near an event). The type is "" for those sampled by slot."""
         self._slots: dict[tuple[str, str, str], tuple[int, int]] = {}
@@ -118,7 +121,7 @@ class MessageLog:
     def thinning(self) -> str:
         """A note for the page that says how many messages are drawn, and which are not."""
         missing = self.sent - Counter(flight.type for flight in self.flights.values())
-        total = self.sent.total()
+        total = self.sent.total() - self._estimated
         simulated = " simulated" if self._has_skipped else ""
         skipped = " The totals add an estimate for skipped idle time." if self._has_skipped else ""
         if not missing:
@@ -128,6 +131,17 @@ class MessageLog:
             f"the page stays small. Only these types are incomplete: {', '.join(sorted(missing))}. "
             f"Every figure and every other chart counts all messages.{skipped}"
         )
+
+    def add_stored(
+        self, sample: Iterable[MessageMoved], sent: Mapping[str, int], simulated: int
+    ) -> None:
+        """Takes the ``sample`` that a run stored. ``sent`` counts all its messages by type, and
+        ``simulated`` of them were outside skipped idle time."""
+        for record in sample:
+            self.on_message(record)
+        self.sent.clear()
+        self.sent.update(sent)
+        self._estimated = self.sent.total() - simulated
 
     def on_skipped(self, _record: Skipped) -> None:
         """Notes that the simulation skipped idle time, whose messages are only estimated."""

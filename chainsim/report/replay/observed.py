@@ -5,8 +5,9 @@ lacks messages and CPU work, so ``observe`` simulates the run again to get them.
 verified against the recording. If they differ, the data is read from the recording instead, so that
 the report never shows a different run.
 
-A run with thousands of blocks has far more messages than a page can draw. Its data is *abridged*:
-it is read from the recording too, and only the start of the run is replayed.
+A long run in which nothing went wrong is not replayed, because it has stored its CPU work and a
+sample of its messages. Any other run with thousands of blocks is *abridged*: its data is read from
+the recording, and only its start is replayed.
 """
 
 from collections.abc import Callable, Sequence
@@ -20,7 +21,8 @@ import msgspec
 from chainsim.chain.database import Unreadable, open_database
 from chainsim.report.replay.messages import MessageLog
 from chainsim.report.replay.recording import Recording, recording_of
-from chainsim.report.replay.retrace import retrace
+from chainsim.report.replay.retrace import recorded_plan, retrace
+from chainsim.report.replay.stored_messages import message_records
 from chainsim.report.replay.timeline import TimelineCollector
 from chainsim.report.replay.workload import Workload
 from chainsim.report.wording.names import Names, names_of
@@ -31,6 +33,7 @@ from chainsim.results.tables.requests.table import Requests, read_requests
 from chainsim.results.values.normal_wait import NormalWait
 from chainsim.results.values.summary import RunSummary, from_json
 from chainsim.runs.assembly.settings import parameters, world_settings
+from chainsim.runs.folder_writing.stored_work import read_work
 from chainsim.runs.replay import REAL, replay
 from chainsim.simulation.status import Progress
 from chainsim.support.exit_codes import Interrupted, Refused
@@ -51,6 +54,7 @@ from consensus.declaration import Declaration
 from consensus.declaring.lookup import is_withheld, known
 from consensus.types import Committee, Member
 from nodes.byzantine import behaviour_traits
+from scenarios.loader import resolved_toml
 from scenarios.market.committee import keyless_committee
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.schema import Scenario
@@ -87,9 +91,11 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
     """The load on the nodes' CPUs and network; not the scenario's workload of transactions."""
     log: RequestLog
     recording: Recording | None = None
-    """Set if the data comes from the recording, because there is no complete replay."""
+    """Set if the data is incomplete, because it comes from the recording alone."""
     plan: Sequence[tuple[Submission, str]] = ()
-    """The transactions that the scenario planned, each with its client; only a replay has them."""
+    """The transactions that the scenario planned, each with its client; a recording lacks them."""
+    is_stored: bool = False
+    """Whether the run stored all data, so that it was not replayed."""
 
     @cached_property
     def protocol(self) -> Declaration:
@@ -203,6 +209,8 @@ def observe(
     forward = None if progress is None else partial(_forward_progress, progress)
     is_large = min(summary.height, summary.transactions.submitted) > MAX_BLOCKS
     needs_all = slices or summary.first_violation is not None
+    if not needs_all and (stored := _from_stored_work(scenario, folder, summary)):
+        return stored
     if is_large and not needs_all and (abridged := _abridged(scenario, folder, summary, forward)):
         return abridged
     retraced, recorder = _empty_observed(scenario, folder, summary), Recorder()
@@ -228,6 +236,36 @@ def observe(
     return _from_recording(observed, recording_of(trace, replayed, summary.clock))
 
 
+def _from_stored_work(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed | None:
+    """Builds a long run's data from its recording and the work that it stored. Returns None if
+    either is missing, or belongs to another run."""
+    # The stored sample is even, whereas that of a replay favours the messages of view changes.
+    if summary.view_changes_attempted or not (folder / run_folder.WORK).exists():
+        return None
+    if (work := read_work(folder, summary, resolved_toml(scenario))) is None:
+        return None
+    plan = recorded_plan(scenario, folder)
+    sample = message_records(work.sample, known(summary.protocol), summary.virtual_time_us)
+    if plan is None or sample is None:
+        return None
+    observed = _read_verified(scenario, folder, summary, Recording(folder / run_folder.TRACE, ""))
+    if observed is None:
+        return None
+    observed.workload.add_stored(work)
+    observed.messages.add_stored(sample, summary.messages.by_type, work.simulated)
+    return msgspec.structs.replace(observed, plan=plan, is_stored=True)
+
+
+def _read_verified(
+    scenario: Scenario, folder: Path, summary: RunSummary, recording: Recording
+) -> Observed | None:
+    """Collects the data of a recording; None if it doesn't have the summary's digest."""
+    observed, recorder = _empty_observed(scenario, folder, summary), Recorder()
+    _subscribe_collectors(recorder, observed)
+    recording.feed(recorder, observed.workload)
+    return observed if recorder.digest() == summary.digest else None
+
+
 def _abridged(
     scenario: Scenario,
     folder: Path,
@@ -238,10 +276,7 @@ def _abridged(
     Returns None if the recording doesn't match the summary's digest or the replay."""
     why = f"the run is large, so its replay stops after {FIRST_REQUESTS} requests"
     recording = Recording(folder / run_folder.TRACE, why, is_abridged=True)
-    observed, recorder = _empty_observed(scenario, folder, summary), Recorder()
-    _subscribe_collectors(recorder, observed)
-    recording.feed(recorder, observed.workload)
-    if recorder.digest() != summary.digest:
+    if (observed := _read_verified(scenario, folder, summary, recording)) is None:
         return None
     sent_us = sorted(row.sent_us for row in observed.log.rows.values() if row.sent_us is not None)
     recording.diverges_us = max(sent_us[: FIRST_REQUESTS + 1], default=0)

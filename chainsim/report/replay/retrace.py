@@ -10,6 +10,7 @@ from pathlib import Path
 from chainsim.checks.liveness.progress import Liveness
 from chainsim.runs.play import Play
 from chainsim.runs.replay import (
+    Recorded,
     legacy_of,
     read_recorded_summary,
     subscribe_comparison,
@@ -36,19 +37,9 @@ def retrace(
     ``replay``: for example, a check failed in it, another version of chainsim recorded it, or the
     new trace differs from the recorded one. In that last case, the records were published anyway.
     """
-    recorded = read_recorded_summary(folder)
-    if recorded is None or recorded.by_another or recorded.ended == "interrupted":
+    if (recorded := _repeatable(scenario, folder)) is None:
         return None
-    if scenario.schedule is not None or not all(check.ok for check in recorded.checks):
-        return None
-    simulation = Play(
-        with_recorded_settings(scenario, folder),
-        recorder,
-        memo=ExecutionMemo(),
-        legacy=legacy_of(recorded),
-        has_checks=False,
-        further=(Liveness.name,),  # This check prolongs a run while requests are unanswered.
-    )
+    simulation = _play(scenario, folder, recorded, recorder)
     comparison, world = subscribe_comparison(folder, recorded, recorder), simulation.world
     simulation.enable_shortcuts()
     with gc_disabled():
@@ -58,5 +49,37 @@ def retrace(
     simulation.release_child()
     if recorder.digest() != recorded.digest or (comparison and comparison.finish()):
         return None
-    planned = simulation.measurement.requests(world.now_us).planned
+    return _plan_of(simulation)
+
+
+def recorded_plan(scenario: Scenario, folder: Path) -> Sequence[tuple[Submission, NodeId]] | None:
+    """The result of ``retrace``, without simulating or verifying the run."""
+    if (recorded := _repeatable(scenario, folder)) is None:
+        return None
+    return _plan_of(_play(scenario, folder, recorded, Recorder()))
+
+
+def _repeatable(scenario: Scenario, folder: Path) -> Recorded | None:
+    """The run's summary; None if the run needs a full ``replay``."""
+    recorded = read_recorded_summary(folder)
+    if recorded is None or recorded.by_another or recorded.ended == "interrupted":
+        return None
+    if scenario.schedule is not None or not all(check.ok for check in recorded.checks):
+        return None
+    return recorded
+
+
+def _play(scenario: Scenario, folder: Path, recorded: Recorded, recorder: Recorder) -> Play:
+    return Play(
+        with_recorded_settings(scenario, folder),
+        recorder,
+        memo=ExecutionMemo(),
+        legacy=legacy_of(recorded),
+        has_checks=False,
+        further=(Liveness.name,),  # This check prolongs a run while requests are unanswered.
+    )
+
+
+def _plan_of(simulation: Play) -> Sequence[tuple[Submission, NodeId]]:
+    planned = simulation.measurement.requests(simulation.world.now_us).planned
     return [(row.plan, row.client) for row in planned if row.plan]

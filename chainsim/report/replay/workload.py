@@ -7,17 +7,16 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Final
 
+from chainsim.simulation.work_log import RunWork
 from chainsim.trace import records as trace
 from chainsim.trace.records import MessageMoved, Worked
-
-BINS: Final = 240
-"""Number of time bins per run."""
+from chainsim.trace.time_bins import TimeBins
 
 MAX_SLICES: Final = 300_000
 """Limit on the CPU tasks in a Perfetto trace, so that browsers can open it."""
 
 
-class Workload:
+class Workload(TimeBins):
     """Accumulates message traffic and CPU time in time bins."""
 
     def __init__(
@@ -28,16 +27,15 @@ class Workload:
     ) -> None:
         """``span_us`` is the run's length. Busy time is split in proportion to ``costs_us``, the
         CPU costs of signing, verifying and executing; ``own_costs_us`` overrides them per node."""
-        self.bin_us: Final = max(1, -(-span_us // BINS))
-        self.bins: Final = max(1, -(-span_us // self.bin_us))
+        super().__init__(span_us)
         self._costs = costs_us
         self._own_costs = own_costs_us or {}
-        self.sent: dict[str, list[int]] = defaultdict(lambda: [0] * self.bins)
-        """Messages sent in each time bin, by type."""
+        self.sent: dict[str, list[int]] = defaultdict(self.empty_series)
+        """Messages sent in each time bin, by type; stored work has them all under ""."""
         self.sent_bytes: Counter[str] = Counter()
         self.lost: Counter[tuple[str, str]] = Counter()
         """(type, cause) -> messages that never arrived."""
-        self.busy: dict[str, list[int]] = defaultdict(lambda: [0] * self.bins)
+        self.busy: dict[str, list[int]] = defaultdict(self.empty_series)
         """Busy microseconds in each time bin, by node; the last bin includes any overrun."""
         self.slices: list[Worked] = []
         """The individual CPU tasks, if ``keeps_slices``; at most ``MAX_SLICES``."""
@@ -57,15 +55,25 @@ class Workload:
                 work.setdefault(node, [0, 0, 0])[kind] += busy_us * share // (sum(shares) or 1)
         return work
 
+    def add_stored(self, work: RunWork) -> None:
+        """Takes all amounts from what the run stored, instead of from records."""
+        self.sent = {"": work.sent}
+        self.sent_bytes.update(work.sent_bytes)
+        for node, cpu in work.cpu.items():
+            self.busy[node] = cpu.busy_us
+            self._tasks_us[node, 1, 0, 0] = cpu.sign_us
+            self._tasks_us[node, 0, 1, 0] = cpu.verify_us
+            self._tasks_us[node, 0, 0, 1] = cpu.execute_us
+
     def counted(self, times_us: Iterable[int | None]) -> list[int]:
         """The number of the given times in each time bin."""
-        counts = Counter(self._bin(at_us) for at_us in times_us if at_us is not None)
+        counts = Counter(self.bin_at(at_us) for at_us in times_us if at_us is not None)
         return [counts[number] for number in range(self.bins)]
 
     def on_message(self, record: MessageMoved) -> None:
         """Counts a sent or dropped message."""
         if record.what == "sent":
-            self.sent[record.type][self._bin(record.at_us)] += 1
+            self.sent[record.type][self.bin_at(record.at_us)] += 1
             self.sent_bytes[record.type] += record.size
         elif record.what == "dropped":
             self.lost[record.type, record.cause] += 1
@@ -88,21 +96,12 @@ class Workload:
                 self.lost[record.type, record.cause] += times
         for series, totals in ((self.sent, sent), (self.busy, busy_us)):
             for name, total in totals.items():
-                self._fill(series[name], repeated.since_us, repeated.at_us, total)
-
-    def _fill(self, bins: list[int], since_us: int, until_us: int, total: int) -> None:
-        """Distributes ``total`` evenly over the time bins of a period."""
-        done, last = 0, self._bin(until_us)
-        for place in range(self._bin(since_us), last):
-            share = total * ((place + 1) * self.bin_us - since_us) // (until_us - since_us)
-            bins[place] += share - done
-            done = share
-        bins[last] += total - done
+                self.fill(series[name], repeated.since_us, repeated.at_us, total)
 
     def on_signed(self, record: trace.Signed) -> None:
         """Counts a signature as one sent message. This is the estimate for a trace that has no
         records of messages."""
-        self.sent[record.type][self._bin(record.at_us)] += 1
+        self.sent[record.type][self.bin_at(record.at_us)] += 1
 
     def on_work(self, record: Worked) -> None:
         """Adds a CPU task to its node's totals and time bins."""
@@ -117,12 +116,9 @@ class Workload:
 
     def _spread(self, bins: list[int], at_us: int, busy_us: int) -> None:
         """Distributes a task's duration over the time bins that it spans."""
-        place = self._bin(at_us)
+        place = self.bin_at(at_us)
         while place < self.bins - 1 and at_us + busy_us > (place + 1) * self.bin_us:
             here_us = (place + 1) * self.bin_us - at_us
             bins[place] += here_us
             at_us, busy_us, place = at_us + here_us, busy_us - here_us, place + 1
         bins[place] += busy_us
-
-    def _bin(self, at_us: int) -> int:
-        return min(at_us // self.bin_us, self.bins - 1)

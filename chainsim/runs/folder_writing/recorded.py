@@ -34,6 +34,7 @@ from chainsim.runs.folder_writing import new_folder
 from chainsim.runs.folder_writing.chain_forks import store_forks
 from chainsim.runs.folder_writing.check_lines import check_line, first_violation
 from chainsim.runs.folder_writing.run_database import write_database
+from chainsim.runs.folder_writing.stored_work import log_work, store_work
 from chainsim.runs.follow_ups.needs import Needs, for_summary
 from chainsim.runs.users_code.digest_guard import ForeignDigest
 from chainsim.runs.users_code.recorded_code import code_fingerprints
@@ -185,7 +186,10 @@ def record(
                 simulation = build(scenario, recorder, memoise=True, further=further, needs=needs)
                 # A full timeline drops its older half, which must not lose the first violation.
                 collector.has_enough = lambda _at_us: bool(simulation.suite.violations())
+                if level == "milestones":  # a report needs the trace, and prefers its messages
+                    log_work(simulation)
                 result, wall_s = run_timed(simulation, progress, run=run)
+                store_work(folder, simulation, result)
                 played = Played(scenario, simulation, result)
             # Flush the trace. Windows also can't rename a folder that has an open file.
             recorder.close()

@@ -31,6 +31,7 @@ from chainsim.simulation.links import Plan, Target
 from chainsim.simulation.meter import Meter
 from chainsim.simulation.network.broadcast_records import broadcast_records
 from chainsim.simulation.network.gates import Gates
+from chainsim.simulation.network.message_sample import MessageSample, Words
 from chainsim.simulation.network.transmission import JITTER_SHIFT, Transmission
 from chainsim.simulation.scheduler import (
     LINK,
@@ -51,9 +52,6 @@ from scenarios.support.rng import PPM
 
 PLAN_LIMIT: Final = 256
 """The maximum number of cached broadcast plans per sender."""
-
-Words = tuple[int, ...] | dict[int, int]
-"""The random bits for each receiver of a broadcast, indexed by ``SimHost.word``."""
 
 
 class Network:
@@ -92,7 +90,11 @@ class Network:
         self.has_downlinks = False
         """Whether any host has a downlink limit, so that each send must look at its backlog."""
         self.sent: dict[type[Message], int] = defaultdict(int)
+        self.sent_bytes: dict[type[Message], int] = defaultdict(int)
+        """The size of the ``sent`` messages; incomplete in an ``ORDERED`` network."""
         self.dropped: dict[tuple[type[Message], str], int] = defaultdict(int)
+        self.sample: MessageSample | None = None
+        """If set, it is offered each message that no fault or random loss can affect."""
         self.lost = 0
         """The number of losses that no fault explains."""
         self.overflows = 0
@@ -140,7 +142,9 @@ class Network:
             for name in to:
                 self.unicast(now_us, sender, name, message)
             return
+        size = message.wire_size
         self.sent[kind] += len(to)
+        self.sent_bytes[kind] += size * len(to)
         key = self._key(kind, message)
         # A repeated message needs new random bits, or one that was lost would be lost each time.
         occurrence = sender.occurrences.broadcast(key, to)
@@ -155,7 +159,7 @@ class Network:
         # Ids order simultaneous events. Each copy adds its receiver's index (``packed``) to the id.
         event_id = sender.last_event = sender.last_event + NEXT_EVENT
         # The card counts nanoseconds, since a small message can leave in under a microsecond.
-        per_message_ns = message.wire_size * sender.ns_per_kbyte // 1000
+        per_message_ns = size * sender.ns_per_kbyte // 1000
         now_ns = now_us * 1000
         free_ns = start_ns = sender.card_free_ns if sender.card_free_ns > now_ns else now_ns
         # The loop below knows nothing of faults (``rules``), the order of records or queues, and
@@ -173,6 +177,11 @@ class Network:
             targets = plan.targets
             self._send_each(now_us, sender, targets, message, words, event_id, key, era, occurrence)
             return
+        if self.sample is not None:
+            slot, targets = key[-1] + occurrence, plan.targets
+            self.sample.add(
+                slot, now_us, sender.id, targets, message, words, start_ns, per_message_ns
+            )
         heap = self._heap
         table = self._table
         ahead = plan.ahead
@@ -223,6 +232,7 @@ class Network:
             self._defer(now_us, sender, to, message)
             return
         self.sent[kind] += 1
+        self.sent_bytes[kind] += message.wire_size
         self._unicast(now_us, sender, to, message, self._key(kind, message))
 
     def _defer(self, now_us: int, sender: SimHost, to: NodeId, message: Message) -> None:
@@ -246,6 +256,7 @@ class Network:
         while queue.deferred and sender.card_free_ns <= now_us * 1000:
             to, since_us, message = queue.pop()
             self.sent[Request] += 1
+            self.sent_bytes[Request] += message.wire_size
             if sender.node is None:
                 self.drop(now_us, sender.id, to, message, "down")
             else:
@@ -277,6 +288,8 @@ class Network:
             self._send_one(now_us, sender, target, message, word, event_id, key, era, occurrence)
             return
         leaves_ns = self._leaves_ns(now_us, sender, message.wire_size)
+        if self.sample is not None:
+            self._offer(key[-1] + occurrence, now_us, sender, target, message, word, leaves_ns)
         at_us = (leaves_ns + 999) // 1000 + self.transmission.latency_us(target, word)
         self.transmission.arrives(at_us, event_id | target.packed, target, message)
 
@@ -314,6 +327,7 @@ class Network:
             self.moved(now_us, sender.id, "sent", target.host.id, message, event_id | target.packed)
         # A message to oneself never reaches the card, so it takes no time and can't be lost.
         if target.host is sender:
+            self._offer(key[-1] + occurrence, now_us, sender, target, message, word, 0)
             self.transmission.arrives(now_us, event_id | target.packed, target, message)
             return
         # Without dropping duplicates, retransmissions could fill a slow link faster than it drains.
@@ -329,8 +343,24 @@ class Network:
                 now_us, sender, target, message, word, event_id, identity, leaves_ns
             )
             return
+        self._offer(key[-1] + occurrence, now_us, sender, target, message, word, leaves_ns)
         at_us = (leaves_ns + 999) // 1000 + self.transmission.latency_us(target, word)
         self.transmission.arrives(at_us, event_id | target.packed, target, message)
+
+    def _offer(
+        self,
+        slot: int,
+        now_us: int,
+        sender: SimHost,
+        target: Target,
+        message: Message,
+        word: int,
+        leaves_ns: int,
+    ) -> None:
+        """Offer a message for one receiver to the sample, if there is one."""
+        if self.sample is not None:
+            words = {target.host.word: word}
+            self.sample.add(slot, now_us, sender.id, (target,), message, words, leaves_ns, 0)
 
     def least_us(self, host: SimHost) -> int:
         """Minimum fault-free latency from any node to ``host``."""

@@ -34,8 +34,9 @@ from chainsim.simulation.network.congestion import (
     Flow,
     Piece,
 )
-from chainsim.simulation.network.datagrams import Network, Words
+from chainsim.simulation.network.datagrams import Network
 from chainsim.simulation.network.flight import CHANCE_MASK, LOSS_SHIFT
+from chainsim.simulation.network.message_sample import Words
 from chainsim.simulation.network.ordered import OrderedNetwork
 from chainsim.simulation.network.paths import blocking_rules
 from chainsim.simulation.network.streams import Connection, Segment
