@@ -24,7 +24,7 @@ TILES = {
     "quorum": r"(\d+ SPARE|NO SPARE|LOST|NO LEADER); (\d+ [a-z ]+, need \d+|too few links)"
     r"|(\d+|NO|SLOW) SPARE; \d+ vote, \d+ slow"
     r"|UNRELIABLE; (needs faulty votes|\d+ [a-z ]+, need \d+|too few links)",
-    "money": r"(SAFE|NOT SAFE|SHORTFALL|ESCAPED|OVERDUE); \S",
+    "money": r"(SAFE|NOT SAFE|SHORTFALL|ESCAPED|OVERDUE|UNSETTLED); \S",
     "speed": r"(FLOWING|IDLE|WAITING|RESUMED|OVERLOADED|STALLED|ENDED); (wait \d|no request)",
 }
 TITLES = re.compile(

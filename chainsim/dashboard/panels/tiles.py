@@ -48,6 +48,8 @@ HARMS: Final[dict[State, tuple[str, str]]] = {
 }
 """State of a settlement -> (label, style) on the money tile. The first state that occurs is
 shown."""
+HARM_WORDS: Final[dict[State | None, str]] = {"overdue": "OVERDUE", "failed": "UNSETTLED"}
+"""The states of a settlement with which the money tile doesn't say SAFE."""
 
 
 class Tile(NamedTuple):
@@ -214,25 +216,26 @@ def _money_tile(scene: Scene) -> Tile:
         for escape in escapes:
             sums[escape.asset] += Sum(escape.count, escape.value)
         return Tile("ESCAPED", "warn", _value_figures(scene, sums, "escaped"), aside, "warn")
-    figures, style = _harm_figures(scene)
-    if style == "bad":  # Only what is overdue has this style.
-        return Tile("OVERDUE", "warn", figures, aside, style)
+    state, figures, style = _harm_figures(scene)
+    if state in HARM_WORDS:
+        return Tile(HARM_WORDS[state], "warn", figures, aside, style)
     if safety.halted and not style:
         halted = ", ".join(token.id for token in safety.halted)
         figures, style = [f"{halted} halted", f"{len(safety.halted)} series halted"], "warn"
     return Tile("SAFE", "ok", figures, aside, style)
 
 
-def _harm_figures(scene: Scene) -> tuple[list[str], str]:
-    """Returns the money tile's figures and style, for overdue orders of authorities, or for
+def _harm_figures(scene: Scene) -> tuple[State | None, list[str], str]:
+    """Returns the money tile's state, figures and style: for overdue orders of authorities, or for
     overdue, waiting, failed or blocked settlements, or else for a growing backlog."""
     if not scene.info.has_assets:
-        return ["no assets"], ""
+        return None, ["no assets"], ""
     market, harms = scene.market, HARMS
     # Overdue money comes first. The sentence below the tiles has room for both.
     if (orders := market.overdue_orders) and not any(market.standing["overdue"].values()):
         counted = f"{plural(len(orders), 'order')} overdue"
-        return [counted] if orders[1:] else [f"{order_noun(orders)} overdue", counted], "bad"
+        figures = [counted] if orders[1:] else [f"{order_noun(orders)} overdue", counted]
+        return "overdue", figures, "bad"
     if scene.mode == "OVER" and market.held:  # nothing can settle any more
         harms = {
             "failed": HARMS["failed"],
@@ -242,13 +245,13 @@ def _harm_figures(scene: Scene) -> tuple[list[str], str]:
     for state, (label, style) in harms.items():
         sums = {asset: part for asset, part in market.standing[state].items() if part}
         if sums:
-            return _value_figures(scene, sums, label), style
+            return state, _value_figures(scene, sums, label), style
     # A backlog grows for a while before its first settlement has waited longer than is normal.
     if vitals.growing_since_us(scene) is not None:
         sums = {asset: part for asset, part in by_asset(market.under_way).items() if part}
         if sums:
-            return _value_figures(scene, sums, "under way"), ""
-    return ["nothing overdue"], ""
+            return None, _value_figures(scene, sums, "under way"), ""
+    return None, ["nothing overdue"], ""
 
 
 def _value_figures(scene: Scene, sums: Mapping[str, Sum], label: str) -> list[str]:

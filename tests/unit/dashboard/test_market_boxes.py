@@ -176,6 +176,11 @@ def test_contracts_figures_are_the_present_ones_and_reading_them_changes_no_resu
     assert result.contract_figures == finish(paused(app.run.scenario, 0).run).contract_figures
 
 
+def test_money_is_not_called_safe_once_a_debt_is_written_off() -> None:
+    text = screen(market(load("repo-default", FAST), 30 * SECOND_US), 80, 24)
+    assert tile(text, "money") == "UNSETTLED; 9.50m USD failed"
+
+
 def test_a_debt_is_paid_or_overdue_whatever_calls_are_waiting() -> None:
     text = screen(market(load("repo-default", FAST), 25 * SECOND_US), 80, 24)
     assert tile(text, "money") == "OVERDUE; 9.50m USD overdue"
