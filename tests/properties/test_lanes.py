@@ -176,6 +176,13 @@ class Oracle:
             waits_us.append(max(ages_us, default=0))
         return finals, waits_us
 
+    def offers(self, edges_us: list[int]) -> list[int]:
+        """The number of requests that arrived in each cell."""
+        return [
+            sum(from_us <= one["from"] < until_us for one in self.requests)
+            for from_us, until_us in pairwise(edges_us)
+        ]
+
 
 def assert_bars(lines: list[Row], values: list[Any], outages: list[bool], least: int = 1) -> None:
     rows = ["".join(text for text, _ in line)[-len(values) :] for line in lines]
@@ -228,7 +235,7 @@ def assert_cells(scenario: Scenario, tmp_path: Path) -> None:
             node: "".join(LETTERS[mark.state] for mark in marks_of(scene, node, axis))
             for node in scene.info.ids
         }
-        frames.append((axis.edges_us, lanes, charts(scene, axis, COLUMNS, 6)))
+        frames.append((axis.edges_us, lanes, charts(scene, axis, COLUMNS, 10)))
     result = run.leave()
     run.simulation.recorder.close()
     with gzip.open(path) as file:
@@ -275,5 +282,8 @@ def assert_cells(scenario: Scenario, tmp_path: Path) -> None:
             )
             for from_us, until_us in pairwise(edges_us)
         ]
-        assert_bars(texts[-6:-3], finals, is_out)
-        assert_bars(texts[-3:], waits_us, [False] * len(is_out), 5_000_000)
+        offers, no_outage = oracle.offers(edges_us), [False] * len(is_out)
+        top = max(1, *offers, *finals)  # The two rates share their scale.
+        assert_bars(texts[:3], offers, no_outage, top)
+        assert_bars(texts[3:6], finals, is_out, top)
+        assert_bars(texts[-2:], waits_us, no_outage, 5_000_000)
