@@ -46,7 +46,8 @@ def findings(protocol, *faults):
 )
 def test_a_replica_that_overlooks_a_conflict_fails(protocol, attack, owner, method, message):
     assert findings(protocol, attack) == []
-    edit = (owner, method, "if known.digest !=", "if known.digest ==")
+    right, wrong = ("==", "!=") if attack is BOTH_PROPOSALS else ("!=", "==")
+    edit = (owner, method, f"if known.digest {right}", f"if known.digest {wrong}")
     with table(1, [("edited", "liveness", (edit,))])[1].apply():
         [finding] = findings(protocol, attack)
     assert f"received two conflicting {message} messages" in finding
