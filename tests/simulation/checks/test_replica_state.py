@@ -34,7 +34,7 @@ at = "300ms"
 for = "50ms"
 """
 """Validators prepare a block and can't decide it; one of them restarts meanwhile."""
-LOCK = "height.prepared = Prepared(accepted, prepares)"
+LOCK = "self._height(vote.sequence).prepared = Prepared(accepted, prepares)"
 LOST, UNDONE = "broken-promise", "broken-invariant"
 
 

@@ -325,6 +325,7 @@ def amount_at_prompt(amount, _):
 
 def amount_in_kit(amount, _):
     result = cluster(scenario=MARKET + GOLD).party("east").pay(amount, to="west")
+    assert result.code == "E_FREE_BAL"  # East has no gold, but the amount was read.
     return result.body["amount"]["amount"]
 
 
