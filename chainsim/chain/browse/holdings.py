@@ -75,12 +75,20 @@ class Holdings:
             opening[account][asset] += amount
         return opening
 
+    @cached_property
+    def _accounts_by_owner(self) -> dict[str, list[str]]:
+        """The ids of each party's accounts, in order."""
+        accounts = defaultdict(list)
+        for account, owner in sorted(self._source.subjects.owners.items()):
+            accounts[owner].append(account)
+        return accounts
+
     def account(self, name: str, *, is_party: bool) -> Account:
         """The statements of a party's accounts, or of one account."""
         source, owners = self._source, self._source.subjects.owners
         accounts, owner, sent = [name], owners.get(name), []
         if is_party:
-            accounts = sorted(account for account, holder in owners.items() if holder == name)
+            accounts = self._accounts_by_owner.get(name, [])
             owner, sent = name, self._entries.sent_by(name)
         statements: list[Statement] = []
         notes = source.state_notes

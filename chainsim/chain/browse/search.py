@@ -111,6 +111,12 @@ class Search:
     def _contracts(self) -> dict[str, DeployedContract]:
         return {deployed.id: deployed for deployed in self._source.genesis.contracts or ()}
 
+    @cached_property
+    def _party_spellings(self) -> frozenset[str]:
+        """The ids and full names of all parties, in lower case."""
+        parties = self._source.parties
+        return frozenset(map(str.casefold, (*parties, *parties.values())))
+
     def find(self, name: str, kind: str = "") -> tuple[Found, list[str]]:
         """The item that a name means, and a name for each other meaning. Raises ``NotFound``
         with the nearest names."""
@@ -214,9 +220,12 @@ class Search:
 
     def _find_party(self, name: str, or_accounts: Collection[str] = ()) -> Found | None:
         """Finds a party by its id or full name, or one of ``or_accounts`` by its id."""
-        # A report looks up every party by its exact id, which must not take a scan of them all.
+        # A report looks up every account and party by its exact id, and then asks whether its whole
+        # link is a party's name too. Neither may take a scan of all parties.
         if name in self._source.parties or name in or_accounts:
             return self._holdings.account(name, is_party=name in self._source.parties)
+        if not or_accounts and self._party_spellings.isdisjoint(_spellings(name)):
+            return None
         aliases: dict[str, Sequence[str]] = dict.fromkeys(or_accounts, ())
         aliases.update((id_, (full,) if full else ()) for id_, full in self._source.parties.items())
         ids = _named(name, aliases)
@@ -416,12 +425,17 @@ def _narrow_to_kind(found: Found, noun: str, entries: Entries) -> Found:
     return found
 
 
+def _spellings(name: str) -> tuple[str, str]:
+    """A name in lower case, and the same with hyphens for its spaces, as in an id."""
+    folded = name.casefold()
+    return folded, folded.replace(" ", "-")
+
+
 def _named(name: str, aliases: Mapping[str, Sequence[str]]) -> list[str]:
     """The ids that equal ``name``, or else differ only in case, or else have it as an alias."""
     if name in aliases:
         return [name]
-    folded = name.casefold()
-    spellings = folded, folded.replace(" ", "-")
+    folded, spellings = name.casefold(), _spellings(name)
     if ids := [id_ for id_ in aliases if id_.casefold() in spellings]:
         return ids
     return [
