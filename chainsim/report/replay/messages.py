@@ -124,7 +124,7 @@ class MessageLog:
         total = self.sent.total() - self._estimated
         simulated = " simulated" if self._has_skipped else ""
         skipped = " The totals add an estimate for skipped idle time." if self._has_skipped else ""
-        if not missing:
+        if len(self.flights) == total:
             return f"All {total:,}{simulated} messages are drawn.{skipped}"
         return (
             f"Sampled: {len(self.flights):,} of {total:,}{simulated} messages are drawn, so that "

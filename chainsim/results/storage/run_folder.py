@@ -38,8 +38,9 @@ FORENSICS: Final = "forensics.json"
 """After a fork under PBFT or QBFT: the forks, their proofs and the validators' public keys, so that
 later releases name the same culprits. Its ``format`` is 1."""
 WORK: Final = "work.msgpack"
-"""After a long run of PBFT or QBFT without faults or losses: its traffic, CPU work and sampled
-messages, so that ``report`` needs no replay."""
+"""After over 90 days, or over 1,000 blocks and 60,000 messages, of PBFT or QBFT without faults or
+losses: the traffic, CPU work and sampled messages, so that ``report`` needs no replay. TCP, several
+cores, limited downlinks and very large blocks still need one."""
 EVIDENCE: Final = "evidence"
 """A folder with one proof of misbehaviour for each culprit and kind."""
 INPUTS: Final = "inputs"

@@ -23,7 +23,9 @@ from consensus.declaring.lookup import PROTOCOLS
 
 LONG_BLOCKS: Final = 1_000
 LONG_MESSAGES: Final = 60_000
-"""A run is *long* if it has more blocks and more simulated messages than these limits."""
+LONG_US: Final = 90 * 24 * 3600 * 10**6
+"""A run is *long* if it has more blocks and more simulated messages than the first two limits, or
+lasts longer than the third. A year of a market has few blocks, but each may pay many holders."""
 
 MAX_BYTES: Final = 8_000_000
 """Limit on the size of the sampled messages."""
@@ -50,9 +52,10 @@ def log_work(simulation: Simulation) -> None:
 def store_work(folder: Path, simulation: Simulation, result: RunResult) -> None:
     """Writes ``work.msgpack`` if the run is long, and its log is exact."""
     log = simulation.world.work_log
-    if log is None or result.height <= LONG_BLOCKS or simulation.scenario.faults:
+    if log is None or simulation.scenario.faults or not log.is_exact:
         return
-    if not log.is_exact or log.simulated <= LONG_MESSAGES:
+    is_busy = result.height > LONG_BLOCKS and log.simulated > LONG_MESSAGES
+    if not is_busy and result.virtual_time_us <= LONG_US:
         return
     if work := log.work(result.virtual_time_us, MAX_BYTES):
         # The simulation's own scenario may have been lengthened since the file was written.

@@ -1,12 +1,14 @@
 """Keeps an even sample of a run's messages, so that its report can draw them without a replay.
 
 The sample has every ``every``-th *slot* (a sequence or request number), so that a proposal is kept
-with its votes. Whenever it is full, ``every`` doubles. Periodic STATUS messages are left out.
+with its votes. Whenever it is full, it halves the periodic STATUS messages, which matter least.
+Once they are gone, ``every`` doubles instead.
 
 Sending must stay cheap, so the sample only notes what decides a message's arrival times, and
 computes them at the end. They are right only if nothing is lost, copied or delayed on its way.
 """
 
+from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
@@ -35,6 +37,9 @@ class MessageSample:
         """Whether doubling ``every`` made no room, so that the sample ends early."""
         self._sendings: list[_Sending] = []
         self._flights = 0
+        self._statuses: Final = Counter[NodeId]()
+        """The number of STATUS messages by sender, so that each sender's are thinned alike."""
+        self._every_status = 1
 
     def add(
         self,
@@ -49,18 +54,31 @@ class MessageSample:
     ) -> None:
         """Offers a message whose copies leave the sender's card from ``start_ns`` on, one every
         ``each_ns``. ``slot`` counts from 1, and grows by one with each repetition of a message."""
-        if (slot - 1) % self.every or type(message) is Status or self.has_overflowed:
+        every = self.every
+        if type(message) is Status:
+            self._statuses[sender] += 1
+            # These slots count from 2, because no rate would drop slot 1.
+            slot, every = self._statuses[sender] + 1, self._every_status
+        if (slot - 1) % every or self.has_overflowed:
             return
         self._sendings.append((slot, now_us, sender, targets, message, words, start_ns, each_ns))
         self._flights += len(targets)
-        if self._flights > MAX_FLIGHTS:
+        while self._flights > MAX_FLIGHTS and not self.has_overflowed:
             self._halve()
 
     def _halve(self) -> None:
-        self.every *= 2
-        self._sendings = [kept for kept in self._sendings if not (kept[0] - 1) % self.every]
+        has_statuses = any(type(kept[4]) is Status for kept in self._sendings)
+        if has_statuses:
+            self._every_status *= 2
+        else:
+            self.every *= 2
+        self._sendings = list(filter(self._is_kept, self._sendings))
         self._flights = sum(len(kept[3]) for kept in self._sendings)
-        self.has_overflowed = self._flights > MAX_FLIGHTS
+        self.has_overflowed = not has_statuses and self._flights > MAX_FLIGHTS
+
+    def _is_kept(self, sending: _Sending) -> bool:
+        every = self._every_status if type(sending[4]) is Status else self.every
+        return (sending[0] - 1) % every == 0
 
     def messages(
         self, transmission: Transmission

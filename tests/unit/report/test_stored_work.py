@@ -7,6 +7,7 @@ from unittest.mock import Mock
 import pytest
 
 from chainsim.chain import lookup
+from chainsim.chain.browse import search
 from chainsim.report.pages.explorer import explorer_of
 from chainsim.report.replay.observed import Diverged, Observed, observe
 from chainsim.results.storage.run_folder import TRACE, WORK
@@ -46,12 +47,11 @@ def observed_in(folder: Path, *settings: str) -> Observed:
 
 
 def drawn(observed: Observed) -> list[tuple[object, ...]]:
-    """The drawn messages with their contents, apart from STATUS."""
+    """The drawn messages with their contents."""
     log = observed.messages
     return sorted(
         (f.sent_us, f.type, f.sender, f.receiver, f.ended_us, repr(log.contents[f.content]))
         for f in log.flights.values()
-        if f.type != "status"
     )
 
 
@@ -75,6 +75,7 @@ def test_stored_work_equals_that_of_a_replay_and_needs_no_simulation(
     replayed = observed_in(folder)
     assert (stored.is_stored, replayed.is_stored) == (True, False)
     assert drawn(stored) == drawn(replayed) != []
+    assert stored.messages.thinning == replayed.messages.thinning
     assert stored.plan == replayed.plan
     assert stored.requests.finalities_us == replayed.requests.finalities_us
     assert stored.timeline.heights == replayed.timeline.heights
@@ -82,6 +83,26 @@ def test_stored_work_equals_that_of_a_replay_and_needs_no_simulation(
     for node in stored.validators:
         assert stored.workload.work[node] == replayed.workload.work[node]
         assert sum(stored.workload.busy[node]) == sum(replayed.workload.busy[node])
+
+
+def test_run_of_many_days_stores_its_work_however_few_its_blocks(tmp_path, monkeypatch) -> None:
+    monkeypatch.undo()
+    for days, is_long in ((89, False), (91, True)):
+        late = f"workload[1].start={days * 86400}s", f"workload[1].stop={days * 86400 + 1}s"
+        text = SHORT.format(n=4) + AFTER_A_PAUSE
+        folder = record(tmp_path, f"duration={days * 86400 + 5}s", *late, text=text)
+        assert (folder / WORK).exists() == is_long
+
+
+def test_full_sample_thins_status_messages_first(tmp_path, monkeypatch) -> None:
+    whole = observed_in(record(tmp_path, text=SHORT.format(n=4) + AFTER_A_PAUSE))
+    others = [flight for flight in drawn(whole) if flight[1] != "status"]
+    monkeypatch.setattr(message_sample, "MAX_FLIGHTS", len(whole.messages.flights) - 1)
+    thinned = drawn(observed_in(record(tmp_path, text=SHORT.format(n=4) + AFTER_A_PAUSE)))
+    assert [flight for flight in thinned if flight[1] != "status"] == others
+    senders = {flight[2] for flight in thinned if flight[1] == "status"}
+    assert senders == set(whole.validators)
+    assert len(others) < len(thinned) < len(whole.messages.flights)
 
 
 def test_full_sample_keeps_whole_blocks_from_start_to_end(tmp_path, monkeypatch) -> None:
@@ -127,3 +148,13 @@ def test_explorer_scans_the_postings_once_and_reads_no_receipts_for_statements(
     monkeypatch.setattr(lookup, "receipts_in_account_blocks", receipts)
     explorer_of(folder, observed.summary, observed.scenario)
     assert (scans.call_count, receipts.call_count) == (1, 0)
+
+
+def test_explorer_does_not_scan_the_parties_for_each_account(
+    folder: Path, observed: Observed, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(search, "_named", scans := Mock(wraps=search._named))
+    pages = explorer_of(folder, observed.summary, observed.scenario).pages
+    accounts = {page.names[0] for page in pages if page.names[0].startswith("account ")}
+    assert accounts
+    assert accounts.isdisjoint(call.args[0] for call in scans.call_args_list)
