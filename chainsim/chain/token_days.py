@@ -41,5 +41,5 @@ class TokenDay(NamedTuple):
     market_value: int | None = None
     """The value of ``outstanding`` at that price, in US cents; empty without a price or a rate."""
     peak_market_value: int | None = None
-    """The highest market value of all tokens together during the day, in US cents. The largest
-    value of this column is the figure ``market value``."""
+    """The highest market value of all tokens together during the day, in US cents; empty if one
+    of them has no price or rate yet. The figure ``market value`` is the highest of all days."""

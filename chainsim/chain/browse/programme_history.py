@@ -225,14 +225,16 @@ class ProgrammeHistory:
         if self._stated is None:
             return [row for day in self._rows_by_day() for row in day]
         values, days = self._opening_values(self._stated), []
+        are_known = []
         for rows, blocks in zip(self._rows_by_day(), self._valued_blocks_by_day, strict=True):
             for block in blocks:
                 values.apply(block)
             days.append([_with_value(row, values.prices) for row in rows])
+            are_known.append(values.unvalued_tokens().isdisjoint(row.series for row in rows))
         peaks = self._daily_peaks(values.totals())
         return [
-            row._replace(peak_market_value=peak.cents)
-            for rows, peak in zip(days, peaks, strict=True)
+            row._replace(peak_market_value=peak.cents if is_known else None)
+            for rows, peak, is_known in zip(days, peaks, are_known, strict=True)
             for row in rows
         ]
 

@@ -84,6 +84,9 @@ class MarketValues:
         """The values that nothing has changed since they were computed. Pricing a bill is slow."""
         self._ever_outstanding: Final[set[str]] = set()
         self._ever_valued: Final[set[str]] = set()
+        self._has_opened_day = False
+        self._has_unknown_day = False
+        """Whether a business day has ended while a token still had no value."""
         self._totals: Final[list[Total]] = []
         """The totals after all changes but the latest, which a further block may continue."""
         self._height = 0
@@ -120,6 +123,11 @@ class MarketValues:
         fixes_again = has_fixing and self._newly_fixed(bodies[0]) in self._fixed
         if opens_day or fixes_again or not (has_fixing and is_soon):
             self._end_change()
+        if opens_day:
+            # The opening holdings have until the end of the first day to get a value.
+            if self._has_opened_day and self.unvalued_tokens():
+                self._has_unknown_day = True
+            self._has_opened_day = True
         self._height = block.height
         self._fixed_us = block.time_us if opens_day or has_fixing else None
 
@@ -172,10 +180,15 @@ class MarketValues:
                 self._ever_valued.add(token)
         return sum(filter(None, self._cents.values()))
 
+    def unvalued_tokens(self) -> set[str]:
+        """The tokens that all totals so far have left out, for want of a price or a rate."""
+        self._total_cents()  # This values the tokens of the latest change.
+        return self._ever_outstanding - self._ever_valued
+
     @property
     def lacks_a_token(self) -> bool:
-        """Whether all totals so far have left out a token, for want of its price or rate."""
-        return self._ever_outstanding != self._ever_valued
+        """Whether a token has had no value so far, or had none for a whole business day."""
+        return self._has_unknown_day or bool(self.unvalued_tokens())
 
 
 class PeakValue(NamedTuple):
@@ -183,7 +196,7 @@ class PeakValue(NamedTuple):
 
     cents: int
     is_lower_bound: bool
-    """Whether it leaves out a token that never had a price or an exchange rate."""
+    """Whether it leaves out a token that had no price or exchange rate, ever or for a day."""
     above_cap: AboveCap | None
 
 

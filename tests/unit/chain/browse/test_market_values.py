@@ -212,7 +212,9 @@ def test_a_token_without_a_dollar_rate_makes_the_total_a_lower_bound():
     scenario = market(steps=[], workload=[], expect={"metric": ["market value <= 2bn USD"]})
     genesis = scenario["genesis"]
     del genesis["policies"]
-    assert "market_value" not in chainsim.run(scenario).summary.figures
+    run = chainsim.run(scenario)
+    assert ("market_value" in run.summary.figures, run.ok) == (False, False)
+    assert set(run.programme_history["peak_market_value_minor"]) == {None}
     genesis["currencies"].append("USD")
     genesis["series"].append(genesis["series"][0] | {"id": "NOTE", "denomination": "100 USD"})
     genesis["parties"][3]["balance"].append("300 USD NOTE")
@@ -221,6 +223,20 @@ def test_a_token_without_a_dollar_rate_makes_the_total_a_lower_bound():
     assert (figure.value, figure.at_least, run.ok) == (300_00, True, False)
     assert dollars(programme.values) == {"BOND": None, "GOLD": 0, "NOTE": 300}
     assert "at least 300.00 USD" in repr(programme)
+    assert set(run.programme_history["peak_market_value_minor"]) == {None}
+
+
+@pytest.mark.parametrize(("day", "peaks"), [(1, [2000, 2000, 2000]), (2, [None, 2000, 2000])])
+def test_a_day_before_the_first_dollar_rate_has_no_peak_and_passes_no_limit(day, peaks):
+    steps = [
+        {"at": datetime.datetime.fromisoformat(f"2027-03-0{day}T11:00"), "fix": "EUR", "per_usd": 1}
+    ]
+    limit = {"metric": ["market value <= 2bn USD"]}
+    scenario = market(steps=steps, workload=[{"kind": "days"}], expect=limit)
+    del scenario["genesis"]["policies"], scenario["genesis"]["series"][1]
+    run = chainsim.run(scenario)
+    assert list(run.programme_history["peak_market_value_major"]) == peaks
+    assert run.summary.measured["market_value"].at_least == (None in peaks) == (not run.ok)
 
 
 def test_a_chain_with_a_gap_has_no_values(run, tmp_path):
