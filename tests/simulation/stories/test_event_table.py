@@ -66,9 +66,9 @@ def test_many_alike_refusals_share_a_row_with_their_first_and_last_time():
     refusals = [{"at": f"{10 + second}s"} | REFUSED for second in range(MAX_ALIKE + 1)]
     summary = chainsim.run(market({"freeze": "ivy"}, *refusals, schema=6, duration="30s")).summary
     assert rows(summary)[-1] == (
-        "00:00:10",
+        "00:00:10 to\n00:00:18",
         "refused payment",
-        "by ivy: the holdings were frozen (9 transactions, the last at 00:00:18)",
+        "by ivy: the holdings were frozen (9 transactions)",
     )
 
 

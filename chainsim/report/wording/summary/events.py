@@ -34,9 +34,16 @@ MAX_ROWS: Final = 200
 
 _CHANGES: Final = {"add": "the admission of", "remove": "the removal of", "rotate": "a new key for"}
 
-_Timed = tuple[int | None, str, str]
-"""An event as ``(time, event, details)``. The time is None if it is unknown, and ``NEVER_US`` for a
-state at the end of the run."""
+
+class _Timed(NamedTuple):
+    """An event, or a group of similar ones."""
+
+    at_us: int | None
+    """None if the time is unknown, and ``NEVER_US`` for a state at the end of the run."""
+    event: str
+    details: str
+    last_us: int | None = None
+    """The time of a group's last event, if it is known."""
 
 
 class EventRow(NamedTuple):
@@ -55,18 +62,25 @@ def event_rows(summary: RunSummary, names: Names) -> list[EventRow]:
     events += (_contested_vote(vote, names) for vote in highlights.membership_votes or ())
     events += (_act_event(act, summary, names) for act in highlights.all_acts)
     if moved := [counted(count, NOUNS[kind]) for kind, count in highlights.moved.items()]:
-        events.append(
-            (NEVER_US, "new holidays", f"moved {join_with_and(moved)} to another business day")
-        )
+        details = f"moved {join_with_and(moved)} to another business day"
+        events.append(_Timed(NEVER_US, "new holidays", details))
     # Holdings are stranded if their custodian is an exchange whose licence is not in force.
     for firm in highlights.custody or ():
         what = holdings(firm.holdings, summary) if firm.is_stranded else "nothing"
-        events.append((NEVER_US, "custody", f"{what} stranded at {names.party(firm.custodian)}"))
-    events.sort(key=lambda event: event[0] or 0)
-    rows = [EventRow(_when(at_us, summary), *cells) for at_us, *cells in events[:MAX_ROWS]]
+        details = f"{what} stranded at {names.party(firm.custodian)}"
+        events.append(_Timed(NEVER_US, "custody", details))
+    events.sort(key=lambda event: event.at_us or 0)
+    rows = [_row(event, summary) for event in events[:MAX_ROWS]]
     if rest := len(events[MAX_ROWS:]):
         rows.append(EventRow("later", plural(rest, "more event"), ""))
     return rows
+
+
+def _row(timed: _Timed, summary: RunSummary) -> EventRow:
+    """An event's row. That of a group has the whole period, because its totals cover all of it."""
+    first = _when(timed.at_us, summary)
+    last = first if timed.last_us is None else _when(timed.last_us, summary)
+    return EventRow(first if last == first else f"{first} to\n{last}", timed.event, timed.details)
 
 
 def _when(at_us: int | None, summary: RunSummary) -> str:
@@ -83,31 +97,32 @@ def _licence_and_membership_events(summary: RunSummary, names: Names) -> Iterato
     """Yields the changes of licences, of the validator set and of validators' keys."""
     highlights = summary.highlights or Highlights()
     for change in highlights.licence_changes or ():
-        yield change.at_us, "licence", licence_template(change).format(names.party(change.party))
+        details = licence_template(change).format(names.party(change.party))
+        yield _Timed(change.at_us, "licence", details)
     if not highlights.licence_changes:  # up to release 0.12.0, a run stored only the states
         for state, firms in highlights.licences.items():
             template = licence_template(LicenceChange(0, "", "", state))
-            yield None, "licence", template.format(names.of(firms))
+            yield _Timed(None, "licence", template.format(names.of(firms)))
     for epoch in highlights.reconfigurations:
         if epoch.joined or epoch.left:
             quorum = f"quorum {epoch.quorum} of {epoch.size}"
-            yield epoch.at_us, "membership", f"{seats_clause(epoch, names.of)}: {quorum}"
+            yield _Timed(epoch.at_us, "membership", f"{seats_clause(epoch, names.of)}: {quorum}")
         if epoch.rekeyed:
-            yield epoch.at_us, "membership", f"{names.of(epoch.rekeyed)} changed keys"
+            yield _Timed(epoch.at_us, "membership", f"{names.of(epoch.rekeyed)} changed keys")
     for node, at_us in highlights.withdrawn_admissions or ():
-        yield at_us, "membership", f"the admission of {names.of([node])} was withdrawn"
+        yield _Timed(at_us, "membership", f"the admission of {names.of([node])} was withdrawn")
     licence_changes = highlights.licence_changes or ()
     revoked = {change.party for change in licence_changes if change.state == "REVOKED"}
     if kept := [node.id for node in summary.nodes if node.id in revoked and not node.removed]:
         seat = "still had a validator's seat, despite the revocation"
-        yield NEVER_US, "membership", f"{names.of(kept)} {seat}"
+        yield _Timed(NEVER_US, "membership", f"{names.of(kept)} {seat}")
 
 
 def _settings_event(change: SettingsChange) -> _Timed:
     what = "; ".join(setting_clauses(change))
     if change.at_us is None:
-        return change.accepted_us, "settings", f"accepted, but never in force: {what}"
-    return change.at_us, "settings", what
+        return _Timed(change.accepted_us, "settings", f"accepted, but never in force: {what}")
+    return _Timed(change.at_us, "settings", what)
 
 
 def _contested_vote(vote: MembershipVote, names: Names) -> _Timed:
@@ -122,7 +137,7 @@ def _contested_vote(vote: MembershipVote, names: Names) -> _Timed:
         parts.append(
             f"the run assumes that the Byzantine {names.of(vote.byzantine)} agreed to sign"
         )
-    return vote.at_us, "contested vote", "; ".join(parts)
+    return _Timed(vote.at_us, "contested vote", "; ".join(parts))
 
 
 def _act_event(act: Act, summary: RunSummary, names: Names) -> _Timed:
@@ -153,6 +168,5 @@ def _act_event(act: Act, summary: RunSummary, names: Names) -> _Timed:
         what = f"{what}, but {reason}" if what else reason
     details = ": ".join(filter(None, (", ".join(filter(None, parties)), what)))
     if act.count > 1:
-        last = "" if act.last_us is None else f", the last at {_when(act.last_us, summary)}"
-        details += f" ({act.count:,} transactions{last})"
-    return act.first_us, event, details.strip()
+        details += f" ({act.count:,} transactions)"
+    return _Timed(act.first_us, event, details.strip(), act.last_us)
