@@ -46,8 +46,9 @@ class Effect(msgspec.Struct, frozen=True, kw_only=True):
     """The outages of the network whose length changed."""
 
 
-def effect_of(before: RunSummary, after: RunSummary) -> Effect:
-    """Judges whether the changed settings of the run ``after`` did better than ``before``."""
+def effect_of(before: RunSummary, after: RunSummary, *, share_baseline: bool = False) -> Effect:
+    """Judges whether the changed settings of the run ``after`` did better than ``before``. If they
+    ``share_baseline``, either run can tell the harm without faults for both."""
     harm = (_total_harm(before), _total_harm(after))
     runs = before, after
     if all(harm):
@@ -61,10 +62,14 @@ def effect_of(before: RunSummary, after: RunSummary) -> Effect:
     halts: tuple[Halt, ...] = ()
     if _has_full_service_record(before) and _has_full_service_record(after):
         halts = changed_halts(interruptions(before), interruptions(after))
+    without_faults = _baseline_harm(before), _baseline_harm(after)
+    if share_baseline:
+        first, second = without_faults
+        without_faults = first or second, second or first
     return Effect(
         judgement=remedy.judge(*harm),
         harm=harm,
-        without_faults=(_baseline_harm(before), _baseline_harm(after)),
+        without_faults=without_faults,
         halts=halts,
     )
 

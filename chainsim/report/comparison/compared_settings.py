@@ -26,8 +26,8 @@ ABSENT: Final = "(none)"
 MAX_SETTINGS: Final = 2
 """Number of differing settings that are named; the rest are counted."""
 
-CAPTIONS: Final = ("name", "title", "description")
-"""The settings that have no effect on a run."""
+CAPTIONS: Final = ("name", "title", "description", "expect.changed_by_hand")
+"""The settings that only label a scenario. An option such as ``--fault`` writes the last."""
 
 MATCHED: Final = ("faults", "workload", "validators", "observers")
 """The arrays whose entries are matched between runs."""
@@ -115,6 +115,13 @@ class Edits(NamedTuple):
     def parts(self) -> set[str]:
         """The paths of the differing entries and settings. An entry's fields count as one part."""
         return {*self.entries, *(_split(path)[0] for path, *_ in self.settings)}
+
+    @property
+    def keep_baseline(self) -> bool:
+        """Whether the scenarios give the same run once their faults are removed."""
+        return all(
+            part.startswith(("faults[", "order_of_faults", "expect.")) for part in self.parts
+        )
 
 
 def edits_of(settings: Sequence[Setting]) -> Edits:

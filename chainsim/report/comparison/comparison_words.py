@@ -65,7 +65,7 @@ def effect_of_change(summaries: Sequence[RunSummary], settings: Sequence[Setting
         LOSS_MEASURING_SETTINGS.intersection(parse_path(path) or ()) for path, *_ in edits.settings
     ):
         return None
-    return effect_of(*summaries)
+    return effect_of(*summaries, share_baseline=edits.keep_baseline)
 
 
 def _is_one_scenario(summaries: Sequence[RunSummary], edits: Edits) -> bool:

@@ -322,6 +322,15 @@ def test_a_shorter_halt_helps_although_the_same_value_is_late(chainsim: Chainsim
     assert {shift["figure"] for shift in effect["judgement"]["improved"]} == {"mean_delay"}
 
 
+def test_a_run_without_faults_is_the_baseline_of_the_same_run_with_one(chainsim: Chainsim) -> None:
+    changes = {"faults": []}, {"expect.changed_by_hand": True}
+    runs = (api.run(MARKET, own, out="runs") for own in changes)
+    words = " ".join(chainsim("compare", *(str(run.folder) for run in runs)).stdout.split())
+    assert "Added: fault 1" in words
+    assert "Changed:" not in words
+    assert "Without faults, both settings have" in words
+
+
 def test_less_cash_is_worse_although_the_outage_then_adds_less(chainsim: Chainsim) -> None:
     command = changed_market({}, {"genesis.accounts[0].balance[0]": "500.00 EUR"})
     words = " ".join(chainsim(*command).stdout.split())
