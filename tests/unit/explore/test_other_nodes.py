@@ -46,7 +46,9 @@ def sample() -> list[Scenario]:
 
 
 def test_every_kind_of_node_is_hit_by_faults_in_a_tenth_of_the_seeds() -> None:
-    assert {kind for kind, _ in NAMES} == set(get_args(Kind)), "a kind of node has no generator"
+    # The host of a named twin is itself a fault. Sweeps draw twins within one host instead.
+    kinds = set(get_args(Kind)) - {"twin"}
+    assert {kind for kind, _ in NAMES} == kinds, "a kind of node has no generator"
     assert sorted(NAMES.values()) == sorted(NODE_KINDS)
     base = load("explore-base")
     seen = Counter(name for scenario in sample() for name in node_kinds_hit(scenario))
