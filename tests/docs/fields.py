@@ -25,7 +25,7 @@ PLAIN = {
 FIELD_COLUMNS = ("field", "type", "default", "meaning")
 UNIT_WORDS = {
     "price-or-change": "price or change",
-    "price-or-dollars": "price",
+    "price-or-dollars": "price or dollars",
     "rate-or-zero": "rate or zero",
     "share-limit": "percent or `none`",
     "signed-duration": "signed duration",

@@ -77,7 +77,7 @@ def test_named_pipe_receives_the_content(tmp_path):
 
 @pytest.mark.slow
 def test_no_other_module_writes_a_whole_file_in_place():
-    direct = re.compile(r"(?<!draft)\.write_(text|bytes)\(|shutil\.copyfile")
+    direct = re.compile(r"(?<!draft)\.write_(text|bytes)\(|shutil\.copyfile\(")
     sources = Path(chainsim.__file__).parent.rglob("*.py")
     writers = {path.name for path in sources if direct.search(path.read_text("utf-8"))}
     assert writers == {"output_files.py", "deploy.py"}  # deploy renames a finished folder
