@@ -11,8 +11,8 @@ VALIDATION = "docs/reference/measurements.md"
 SENTENCES = """\
 - `chainsim explore` finds {found} planted bugs in three protocols that it is not tuned on
   (version {bugs_version}, [method](docs/internals/testing.md#the-default-search)).
-- **Under light load,** the models of Raft and PBFT predict the median latencies of etcd and
-  BFT-SMaRt {latency} (version {testbed_version}, [method]({testbed})).
+- **Under light load,** chainsim predicts the median latencies of two real systems, etcd and
+  BFT-SMaRt, {latency} (version {testbed_version}, [method]({testbed})).
 """
 
 

@@ -303,3 +303,11 @@ def rows(page: str, heading: str) -> list[str]:
 def patterns(text: str) -> list[str]:
     """Convert documented output to glob patterns, in which "…" matches any text."""
     return ["*" + line.replace("[", "[[]").replace("…", "*") for line in text.splitlines()]
+
+
+def save_files(page: str, folder: Path) -> None:
+    """Writes all blocks that begin with ``# Save as`` or ``# Add to`` to their files."""
+    for block in blocks(page):
+        if addition := ADDITION.match(block.text):
+            with (folder / addition[1]).open("a", encoding="utf-8") as file:
+                file.write(block.text)

@@ -5,7 +5,7 @@ import re
 import pytest
 
 import chainsim
-from tests.docs.pages import ADDITION, ROOT, blocks
+from tests.docs.pages import ROOT, save_files
 
 pytestmark = pytest.mark.slow
 
@@ -25,10 +25,7 @@ REMEDIES = {
 
 def test_the_test_of_the_guide_passes_and_its_flow_keeps_the_invariant(pytester, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
-    for block in blocks(GUIDE):
-        if addition := ADDITION.match(block.text):
-            with (pytester.path / addition[1]).open("a", encoding="utf-8") as file:
-                file.write(block.text)
+    save_files(GUIDE, pytester.path)
     busy = """
         import chainsim
 
