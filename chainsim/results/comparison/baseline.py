@@ -1,8 +1,9 @@
-"""Matches each settlement of a run with its *twin*, the same settlement in the run without faults.
+"""Matches each settlement of a run with the same settlement in the run without faults.
 
-The run without faults is the *baseline*. A ``Movement`` is a payment, trade, coupon or the like,
-and has one *row* for each account in its ``amounts``. Where a row is late, failed or unlike its
-twin, ``Join`` attaches a ``Comparison``: the effect of the faults, the value harmed, and the cause.
+The run without faults is the *baseline*, and the settlement in it is the *counterpart*. A
+``Movement`` is a payment, trade, coupon or the like, and has one *row* for each account in its
+``amounts``. Where a row is late, failed or unlike its counterpart, ``Join`` attaches a
+``Comparison``: the effect of the faults, the value harmed, and the cause.
 
 The effect is "lost" (the row settles only without faults), "extra" (only with them), "changed"
 (other amounts), "late" or "delayed" (later, but within its deadline). A *void* row did not settle,
@@ -59,37 +60,40 @@ class Join:
         self.extra_credit: Final = Counter(table.lent)
         """The unpaid credit beyond that of the run without faults, by (account, currency)."""
         self.extra_credit.subtract(baseline.lent)
-        twins = dict(_keyed_rows(baseline))
-        matches = [Match(*row, twins.pop(key, (None,))[0]) for key, row in _keyed_rows(table)]
-        matches = list(self._match_across_accounts(matches, twins))
+        unmatched = dict(_keyed_rows(baseline))
+        matches = []
+        for key, (row, account) in _keyed_rows(table):
+            counterpart, _ = unmatched.pop(key, (None, ""))
+            matches.append(Match(row, account, counterpart))
+        matches = list(self._match_across_accounts(matches, unmatched))
         # For each match, by position: the share of its failure or lateness that the faults caused.
-        shares = harms(matches, twins.values())
+        shares = harms(matches, unmatched.values())
         positions, rows = count(), []
         for row in table.rows:
             position_by_account = {account: next(positions) for account in row.amounts}
             # A void row is a failure after all if the faults are to blame for it.
             is_unexcused = row.is_void and any(map(shares.get, position_by_account.values()))
             shown = _as_failure(row) if is_unexcused else row
-            comparisons = {
-                account: other
-                for account, n in position_by_account.items()
-                if (other := self._compared(shown, account, matches[n].twin, shares.get(n, 0)))
-            }
+            comparisons = {}
+            for account, position in position_by_account.items():
+                counterpart = matches[position].counterpart
+                if compared := self._compared(shown, account, counterpart, shares.get(position, 0)):
+                    comparisons[account] = compared
             rows.append(replace(shown, comparisons=comparisons) if comparisons else shown)
         rows += [
-            self._missing(*unmatched)
-            for unmatched in twins.values()
-            if unmatched[0].settled_us is not None
+            self._missing(baseline_row, account)
+            for baseline_row, account in unmatched.values()
+            if baseline_row.settled_us is not None
         ]
         self.table: Final = replace(table, rows=rows, baseline_liquidity=baseline.liquidity)
 
     def _match_across_accounts(
         self, matches: Iterable[Match], unmatched: dict[Hashable, Row]
     ) -> Iterator[Match]:
-        """Yields the matches, and finds twins for coupons and redemptions that still lack one.
+        """Yields the matches, and finds a counterpart for each coupon or redemption without one.
 
         If the faults delayed a change of custodian, the two runs pay the same holder in different
-        accounts. The twins that are found this way are removed from ``unmatched``.
+        accounts. The counterparts that are found this way are removed from ``unmatched``.
         """
         income = {
             (business_key(row, 0), self._owner(account)): key
@@ -97,34 +101,42 @@ class Join:
             if row.kind in ("coupon", "redemption")
         }
         for match in matches:
-            row, account, twin = match
-            key = None if twin else income.pop((business_key(row, 0), self._owner(account)), None)
+            row, account, counterpart = match
+            key = None
+            if counterpart is None:
+                key = income.pop((business_key(row, 0), self._owner(account)), None)
             if key is None:
                 yield match
                 continue
-            twin, other = unmatched.pop(key)
-            twin = replace(twin, amounts={account: twin.amounts[other]}, payout=row.payout)
-            yield Match(row, account, twin)
+            counterpart, other = unmatched.pop(key)
+            counterpart = replace(
+                counterpart, amounts={account: counterpart.amounts[other]}, payout=row.payout
+            )
+            yield Match(row, account, counterpart)
 
     def _compared(
-        self, row: Movement, account: str, twin: Movement | None, share: Fraction | int = 0
+        self, row: Movement, account: str, counterpart: Movement | None, share: Fraction | int = 0
     ) -> Comparison | None:
-        """Compares a row with its twin; None if the faults left it alone and it is neither late nor
-        failed. ``share`` is the fraction of its lateness or failure that the faults caused."""
-        effect, is_breach = self._effect(row, account, twin), row.outcome in BREACHES
+        """Compares a row with its counterpart; None if the faults left it alone and it is neither
+        late nor failed. ``share`` is the fraction of its lateness or failure that the faults
+        caused."""
+        effect, is_breach = self._effect(row, account, counterpart), row.outcome in BREACHES
         if not effect and not is_breach:
             return None
         comparison = Comparison(
             effect=effect, is_shared=is_breach and share < 1 and effect != "extra"
         )
-        if twin:
-            value = twin.value(account)
+        if counterpart:
+            value = counterpart.value(account)
             comparison = replace(
-                comparison, outcome=twin.outcome, value=value, settled_us=twin.settled_us
+                comparison,
+                outcome=counterpart.outcome,
+                value=value,
+                settled_us=counterpart.settled_us,
             )
-            order = twin.blocked_by.get(account)
-            # The row escaped an authority's order, such as a freeze, that blocked its twin.
-            if effect == "extra" and order and not self._met_same_limits(row, twin, order):
+            order = counterpart.blocked_by.get(account)
+            # The row escaped an authority's order, such as a freeze, that blocked its counterpart.
+            if effect == "extra" and order and not self._met_same_limits(row, counterpart, order):
                 comparison = replace(comparison, escaped=order)
         if share:
             value = row.value(account) or comparison.value
@@ -145,34 +157,35 @@ class Join:
             cause = replace(row.cause, delay=UNSET if cause.kind == "unknown" else cause)
         return replace(comparison, cause=cause)
 
-    def _met_same_limits(self, row: Movement, twin: Movement, order: AuthorityOrder) -> bool:
+    def _met_same_limits(self, row: Movement, counterpart: Movement, order: AuthorityOrder) -> bool:
         """Whether ``order`` is a limit on a series' holders that applied equally to a row and to
-        its blocked twin. The row then did not escape the order; it merely fitted under the
+        its blocked counterpart. The row then did not escape the order; it merely fitted under the
         limit."""
         if order.type != "SERIES_RESTRICT":
             return False
-        series, stopped_us = order.reference, twin.ended_us or twin.plan.at_us or NEVER_US
+        series = order.reference
+        stopped_us = counterpart.ended_us or counterpart.plan.at_us or NEVER_US
         # Compare how many changes of the limits preceded each. A change in the same block counts as
-        # before the twin, which it blocked, and as after the row.
+        # before the counterpart, which it blocked, and as after the row.
         actual = bisect_left(self._restrictions_us.get(series, ()), row.settled_us or 0)
         return actual == bisect_right(self._baseline_restrictions_us[series], stopped_us)
 
-    def _effect(self, row: Movement, account: str, twin: Movement | None) -> Effect | None:
+    def _effect(self, row: Movement, account: str, counterpart: Movement | None) -> Effect | None:
         """The effect of the faults on a row. Also counts what its parties received later."""
-        if twin is None or twin.settled_us is None:
+        if counterpart is None or counterpart.settled_us is None:
             return None if row.settled_us is None else "extra"
         if row.settled_us is None:
             return "lost"
-        legs = list(row.legs(account)), list(twin.legs(account))
-        delay_us = row.settled_us - twin.settled_us
-        is_delayed = self._normal_wait.is_exceeded(twin.settled_us, row.settled_us)
+        legs = list(row.legs(account)), list(counterpart.legs(account))
+        delay_us = row.settled_us - counterpart.settled_us
+        is_delayed = self._normal_wait.is_exceeded(counterpart.settled_us, row.settled_us)
         if is_delayed and self._causes:
             for holding, amount in (self._gains(legs[0]) & self._gains(legs[1])).items():
                 self.received_later[holding] += amount
                 self.longest_delays_us[holding] = max(self.longest_delays_us[holding], delay_us)
         if legs[0] != legs[1]:
             return "changed"
-        if row.outcome == "late" != twin.outcome:
+        if row.outcome == "late" != counterpart.outcome:
             return "late"
         return "delayed" if is_delayed else None
 
@@ -208,21 +221,21 @@ class Join:
             (cause for cause in ranked if cause and cause.kind != "unknown"), Cause("unknown")
         )
 
-    def _missing(self, twin: Movement, account: str) -> Movement:
-        """Makes a void row for a twin that has no counterpart in this run, such as the coupon of a
+    def _missing(self, counterpart: Movement, account: str) -> Movement:
+        """Makes a void row for a settlement that only the baseline has, such as the coupon of a
         bond that the faults left unsold."""
         row = replace(
-            twin,
-            amounts={account: twin.amounts[account]},
+            counterpart,
+            amounts={account: counterpart.amounts[account]},
             is_owed=False,
             outcome="void",
             ending=Ending("only-without-faults"),
             lateness=Lateness(),
             is_delayed=False,
             cause=None,
-            plan=Plan(at_us=twin.plan.at_us),
+            plan=Plan(at_us=counterpart.plan.at_us),
         )
-        lost = self._compared(row, account, twin)
+        lost = self._compared(row, account, counterpart)
         return replace(row, comparisons={account: lost}) if lost else row
 
 
@@ -239,10 +252,10 @@ def _with_planned_payments(table: SettlementTable, baseline: SettlementTable) ->
     which call this is, since the plan doesn't know what a contract does."""
     steps = {step_key(step): step for step in table.steps}
     paying = {}
-    for twin in baseline.rows:
-        if twin.kind == "debt" and twin.plan.step is not None:
-            step = steps.get(step_key(baseline.steps[twin.plan.step]))
-            paying[business_key(twin, 0), twin.debtor] = step
+    for counterpart in baseline.rows:
+        if counterpart.kind == "debt" and counterpart.plan.step is not None:
+            step = steps.get(step_key(baseline.steps[counterpart.plan.step]))
+            paying[business_key(counterpart, 0), counterpart.debtor] = step
 
     def linked(row: Movement) -> Movement:
         is_unpaid = row.kind == "debt" and row.settled_us is None

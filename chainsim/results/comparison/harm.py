@@ -1,8 +1,9 @@
 """Finds how much of each late or failed settlement is due to the injected faults.
 
 It compares a run with its *baseline*, the same run without faults. Each settlement is a *row*, and
-its counterpart in the baseline is its *twin*. Comparing single rows would overstate the harm: if a
-fault makes one bank miss an auction and another bank buys the bonds instead, nothing stays unsold.
+the same settlement in the baseline is its *counterpart*. Comparing single rows would overstate the
+harm: if a fault makes one bank miss an auction and another bank buys the bonds instead, nothing
+stays unsold.
 
 So rows are grouped into *businesses*: a whole auction or offer, a whole coupon or redemption, the
 debts that one call opened, or else a single row. The harm is the amount by which a business settles
@@ -31,11 +32,11 @@ row is *void*: it was not meant to settle."""
 
 
 class Match(NamedTuple):
-    """A row, and its twin in the run without faults."""
+    """A row, and its counterpart in the run without faults."""
 
     row: Movement
     account: str
-    twin: Movement | None
+    counterpart: Movement | None
 
 
 class _Shortfall:
@@ -104,26 +105,26 @@ def _shortfalls(
         # Such a row has no position, so it counts only as a part of a larger business.
         if shortfall := shortfalls.get(business_key(row, -1)):
             shortfall.add_baseline(row, account)
-    for position, (row, account, twin) in enumerate(matches):
+    for position, (row, account, counterpart) in enumerate(matches):
         if shortfall := shortfalls.get(business_key(row, position)):
             shortfall.add_actual(row, account)
-            if twin:
-                shortfall.add_baseline(twin, account)
+            if counterpart:
+                shortfall.add_baseline(counterpart, account)
     return shortfalls
 
 
 def _blame(match: Match, breach: Breach, shortfall: _Shortfall) -> Fraction:
     """Take one row's harm out of the shortfall of its business, and return its share of the row."""
-    row, account, twin = match
+    row, account, counterpart = match
     size = _size(row, account)
-    if twin and row.value(account) is None:
+    if counterpart and row.value(account) is None:
         # The faults kept the row's amount from ever being determined, so use the baseline's.
-        size = _size(twin, account)
+        size = _size(counterpart, account)
 
     harm = size
-    if twin and _breach(twin) == breach:
+    if counterpart and _breach(counterpart) == breach:
         # This much is late, or fails, without the faults too.
-        harm -= _size(twin, account)
+        harm -= _size(counterpart, account)
 
     # If the business exists only in the run with faults, there is no baseline to fall short of.
     # Its failure is then blamed on the faults in full.

@@ -88,11 +88,11 @@ def pair_steps(
             continue
         # If Byzantine parties refuse to sign the step, match it as it was meant to be signed.
         intended = step.opposition.intended if step.opposition else step
-        twins = unmatched[intended.at_us, intended.party, intended.operation]
-        twin = twins.pop() if twins else None
-        results = baseline.of_step(twin), faulty.of_step(row)
+        counterparts = unmatched[intended.at_us, intended.party, intended.operation]
+        counterpart = counterparts.pop() if counterparts else None
+        results = baseline.of_step(counterpart), faulty.of_step(row)
         indexed_pairs.append((index, Pair(step, place, row, *results, _is_late(*results, normal))))
-        fates = baseline.of_deal(twin), faulty.of_deal(row)
+        fates = baseline.of_deal(counterpart), faulty.of_deal(row)
         if fates[0].by_ledger or fates[1].by_ledger:  # else the steps show any difference
             deal = place and place.subjects and place.subjects.deal
             last = last_steps[deal] if deal else index

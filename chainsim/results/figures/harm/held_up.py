@@ -12,8 +12,9 @@ single settlement. So a bid that wins in place of another makes up for it, but a
 settles early doesn't make up for an unrelated one that waits. Coupons and redemptions count only as
 far as they are owed; nothing is owed on bonds that the faults left unsold.
 
-A row's *twin* is the same settlement in the run without faults. ``minor`` is an amount in minor
-units, such as cents, and a ``unit`` is the currency or asset in which amounts are added up.
+A row's ``Comparison`` describes the same settlement in the run without faults. ``minor`` is an
+amount in minor units, such as cents, and a ``unit`` is the currency or asset in which amounts are
+added up.
 """
 
 from collections import Counter, defaultdict
@@ -165,12 +166,12 @@ def _debts(table: SettlementTable) -> dict[Hashable, int]:
         if not row.is_owed:
             continue
         for account, minor in row.amounts.items():
-            twin = row.comparisons.get(account)
+            comparison = row.comparisons.get(account)
             if minor is None:
                 unknown.add(business)
             elif row.settled_us is not None:
-                debts[business] += minor if twin else 0
-            elif not (twin and twin.outcome in FAILURES):
+                debts[business] += minor if comparison else 0
+            elif not (comparison and comparison.outcome in FAILURES):
                 debts[business] += minor
     return {business: minor for business, minor in debts.items() if business not in unknown}
 
@@ -195,12 +196,12 @@ def _flows(
     for row in table.rows:
         if row.is_routine_refund:
             continue
-        for account, twin in row.comparisons.items():
+        for account, comparison in row.comparisons.items():
             business = business_key(row, next(positions))
             plan = table.intended_us(row), senders_of(table, row, account)
-            if twin.settled_us is not None:
-                for asset, minor in row.by_asset(account, twin.value, valuation):
-                    expected[business, asset].append((twin.settled_us, minor or 0, *plan))
+            if comparison.settled_us is not None:
+                for asset, minor in row.by_asset(account, comparison.value, valuation):
+                    expected[business, asset].append((comparison.settled_us, minor or 0, *plan))
             if row.settled_us is not None:
                 for asset, minor in row.by_asset(account, row.value(account), valuation):
                     actual[business, asset].append((row.settled_us, minor or 0, *plan))

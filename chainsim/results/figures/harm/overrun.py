@@ -3,8 +3,7 @@
 If a payment that was due before a close at 17:00 settles at 9:00 the next day, the overrun is 16
 hours. (An ``Extension`` of the business day is a different measure, which ends at midnight.)
 
-A settlement's *twin* is the same settlement in the run without faults. A *unit of valuation* is the
-home currency, or an asset that has no exchange rate to it.
+A *unit of valuation* is the home currency, or an asset that has no exchange rate to it.
 """
 
 from collections import Counter, defaultdict
@@ -29,16 +28,16 @@ class Overrun(msgspec.Struct, frozen=True, kw_only=True):
 
 def overruns(table: SettlementTable, valuation: Valuation) -> tuple[Overrun, ...]:
     """Returns one overrun for each unit of valuation in which something settled after a close.
-    The rows of ``table`` must already be matched with their twins."""
+    The rows of ``table`` must already be compared with those of the run without faults."""
     values = defaultdict[str, Counter[str]](Counter)
     longest: dict[str, tuple[int, int]] = {}  # unit -> (time after the close, the close)
     for row in table.rows:
-        for account, twin in row.comparisons.items():
+        for account, comparison in row.comparisons.items():
             close_us = _missed_close_us(row, table)
-            if close_us is None or row.settled_us is None or twin.settled_us is None:
+            if close_us is None or row.settled_us is None or comparison.settled_us is None:
                 continue
-            is_delayed = table.normal_wait.is_exceeded(twin.settled_us, row.settled_us)
-            if twin.settled_us > close_us and not is_delayed:
+            is_delayed = table.normal_wait.is_exceeded(comparison.settled_us, row.settled_us)
+            if comparison.settled_us > close_us and not is_delayed:
                 continue  # The settlement is just as late without the faults.
             for asset, minor in row.by_asset(account, row.value(account), valuation):
                 unit = valuation.unit_of(asset)

@@ -5,7 +5,7 @@ if it was only slow. For the summary, rows that went wrong in the same way are g
 ``Setback``, such as "12 payments failed for lack of cash". A group has two separate explanations:
 
 - Its *origin* is ``faults``, or ``anyway`` if it also happens without them. This is decided by
-  comparing each row with its *twin*, the same settlement in a second run without faults.
+  comparing each row with its *counterpart*, the same settlement in a second run without faults.
 - Its *ground* is the reason that the row itself records, such as a refusal or a wait in the queue.
   It needs no second run, and never names a fault.
 
@@ -108,14 +108,14 @@ def split_by_origin(row: Movement, account: str, table: SettlementTable) -> Iter
         case                                                origin
         1. No run without faults was made.                  unknown
         2. The comparison recorded nothing for the row.     anyway
-        3. The row was only delayed, and met its deadline.  faults if later than its twin, or anyway
+        3. The row was only delayed, and met its deadline.  faults if it is later, or else anyway
         4. Without the faults it doesn't settle at all.     anyway, marked as extra
-        5. Its twin doesn't share the failure or lateness.  faults
+        5. Its counterpart didn't go wrong in that way.     faults
         6. The faults increased the value that was hit.     faults for the increase; the rest anyway
         7. Both are late, and the row is later.             faults, with the result "later"
         8. Otherwise, both went wrong alike.                anyway
 
-    "Later" means by more than ``table.normal_wait``, the longest wait that is normal.
+    "Later" means after its counterpart, by more than the longest normal wait.
 
     In cases 6 and 8, a row may fail only with faults while another takes its place, as when another
     order in a sale is served instead. That is no net loss, so the portion is marked as *offset*.
@@ -130,42 +130,44 @@ def split_by_origin(row: Movement, account: str, table: SettlementTable) -> Iter
     if table.baseline_liquidity is None:
         yield anyway._replace(origin="unknown")
         return
-    twin = row.comparisons.get(account)  # ``twin.harm`` is the value that only the faults hit
-    if twin is None:
+    comparison = row.comparisons.get(account)
+    if comparison is None:
         yield anyway
         return
 
-    cause = _cause_of_harm(row, twin)
+    cause = _cause_of_harm(row, comparison)
     caused = anyway._replace(origin="faults", cause=cause)
-    if twin.is_offset(row.outcome):
+    if comparison.is_offset(row.outcome):
         anyway = anyway._replace(cause=cause, is_offset=True)
     added_us, is_later = 0, False
-    if row.settled_us is not None and twin.settled_us is not None:
-        added_us = row.settled_us - twin.settled_us
-        is_later = table.normal_wait.is_exceeded(twin.settled_us, row.settled_us)
+    if row.settled_us is not None and comparison.settled_us is not None:
+        added_us = row.settled_us - comparison.settled_us
+        is_later = table.normal_wait.is_exceeded(comparison.settled_us, row.settled_us)
     if anyway.result == "delayed":
         yield caused._replace(longest_us=added_us) if is_later else anyway
-    elif twin.effect == "extra" and twin.harm == 0:
+    elif comparison.effect == "extra" and comparison.harm == 0:
         yield anyway._replace(is_extra=True)  # without the faults it doesn't settle at all
-    elif not twin.shares(row.outcome):
+    elif not comparison.shares(row.outcome):
         yield caused
-    elif twin.harm and value:
-        yield caused._replace(value=twin.harm)
-        if value > twin.harm:
-            yield anyway._replace(value=value - twin.harm)
-    elif is_later and twin.outcome == "late":
+    elif comparison.harm and value:  # ``harm`` is the value that only the faults hit
+        yield caused._replace(value=comparison.harm)
+        if value > comparison.harm:
+            yield anyway._replace(value=value - comparison.harm)
+    elif is_later and comparison.outcome == "late":
         yield caused._replace(result="later", baseline_us=max(0, row.lateness.us - added_us))
     else:
         yield anyway
 
 
-def _cause_of_harm(row: Movement, twin: Comparison) -> Cause | None:
-    cause = simplify_cause(twin.cause)
+def _cause_of_harm(row: Movement, comparison: Comparison) -> Cause | None:
+    cause = simplify_cause(comparison.cause)
     if cause and cause.move and row.settled_us is not None:
         # ``move`` is an investor's change of custodian. It explains no delay, so skip it.
         cause = simplify_cause(cause.delay or None)
-    if twin.cause and twin.prolonged_by:  # an absent party explains the delay; keep any outage too
-        cause = replace(twin.prolonged_by, outage=twin.cause.outage or twin.prolonged_by.outage)
+    if comparison.cause and comparison.prolonged_by:
+        # An absent party explains the delay. Keep any outage too.
+        outage = comparison.cause.outage or comparison.prolonged_by.outage
+        cause = replace(comparison.prolonged_by, outage=outage)
     return cause
 
 

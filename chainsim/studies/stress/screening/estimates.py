@@ -5,9 +5,9 @@ A ``Market`` runs a scenario's transactions on a ledger, without consensus. It f
 *landmarks*. A run with an outage branches off from that run. It stops at a later landmark at which
 its ledger equals the undisturbed one again, since the rest of both runs is then the same.
 
-A *row* (``Movement``) is one payment, trade or other settlement, and its *twin* is the same
-settlement in the undisturbed run. ``Join`` compares rows with their twins, to see what the outage
-delayed or made fail. Only the rows that the outage may have changed need that comparison.
+A *row* (``Movement``) is one payment, trade or other settlement, and its *counterpart* is the same
+settlement in the undisturbed run. ``Join`` compares rows with their counterparts, to see what the
+outage delayed or made fail. Only the rows that the outage may have changed need that comparison.
 
 A party's *net debit* is what it has paid minus what it has received on a day. Its peak is the
 liquidity that the party needs.
@@ -123,9 +123,9 @@ class Undisturbed:
         up to their start."""
         window = self.run_outage(market, schedule)
         requests, disturbed = market.tables(window.may_change)
-        twins = list(filter(window.may_change, self.table.rows))
+        counterparts = list(filter(window.may_change, self.table.rows))
         unchanged = (row for row in self.unchanged if not window.may_change(row))
-        table = self.joined(disturbed, twins, unchanged, window)
+        table = self.joined(disturbed, counterparts, unchanged, window)
         return self.money(table, schedule.away, market.turns(), Punctual(), requests)
 
     def run_outage(self, market: Market, schedule: OutageSchedule) -> Window:
@@ -137,16 +137,16 @@ class Undisturbed:
     def joined(
         self,
         disturbed: SettlementTable,
-        twins: Sequence[Movement],
+        counterparts: Sequence[Movement],
         unchanged: Iterable[Movement],
         window: Window,
     ) -> SettlementTable:
         """Assembles the table of settlements that a complete run with the outage would have.
 
-        ``disturbed`` has the rows that the outage may have changed, and ``twins`` the same
+        ``disturbed`` has the rows that the outage may have changed, and ``counterparts`` the same
         settlements in the undisturbed run. All other rows are in ``unchanged``.
         """
-        table = Join(disturbed, replace(self.table, rows=twins), None).table
+        table = Join(disturbed, replace(self.table, rows=counterparts), None).table
         return replace(
             table,
             rows=[*table.rows, *unchanged],
@@ -243,7 +243,7 @@ def highest(periods: Iterable[Peaks]) -> Peaks:
 
 
 def _joined_with_itself(table: SettlementTable) -> list[Movement]:
-    """The rows of a table, each compared with itself as its twin."""
+    """The rows of a table, each compared with itself as its counterpart."""
     # Most rows are on-time payments, which ``Join`` wouldn't change. Skip them to save time.
     skipped: list[Movement] = []
     rows: list[Movement] = []

@@ -3,8 +3,8 @@
 A stress test screens many outages. The ordinary way (``estimates``) builds a table row for every
 payment, which is slow. A ``FastMarket`` only reports each payment's *fate*: its state and when it
 ended. Payments that stay on time (*punctual*) are then merely summed up. Only the others get rows,
-which are compared with their *twins*: the same payments in the *undisturbed* run, without faults.
-``is_reproduced_by`` tests that both ways agree for a market.
+which are compared with their *counterparts*: the same payments in the *undisturbed* run, without
+faults. ``is_reproduced_by`` tests that both ways agree for a market.
 
 A payment's *position*, or ``step``, is its index in the plan of all transactions.
 """
@@ -39,7 +39,7 @@ class FastEstimates:
         self._baseline: Final = baseline
         self._payments: Final = payments
         self._punctual: Final = Punctual(baseline.table.normal_wait.longest_us)
-        self._twins: Final[dict[int, Movement]] = {}
+        self._counterparts: Final[dict[int, Movement]] = {}
         """The undisturbed row of each payment, by position."""
         self._on_time: Final[dict[int, tuple[int, int]]] = {}
         """For each payment that is punctual without faults, by position: when it settles, and the
@@ -51,7 +51,7 @@ class FastEstimates:
                 self._others.append(row)
                 continue
             payment = payments[_position(row)]
-            self._twins[payment.step] = row
+            self._counterparts[payment.step] = row
             close_us = baseline.table.clock.cut_off(payment.planned_us)
             limit_us = min(close_us, row.due.at_us or NEVER_US)
             if row.settled_us is not None and row.settled_us <= limit_us:
@@ -79,7 +79,7 @@ class FastEstimates:
             peaks.append(market.restart_peaks())
         market.run()
         ends = {step: at_us for step, (_, at_us) in market.fates.items()}
-        if any(ends.get(step) != row.ended_us for step, row in self._twins.items()):
+        if any(ends.get(step) != row.ended_us for step, row in self._counterparts.items()):
             return False
         if _outcomes(market.tables()[1].rows) != _outcomes(self._others):
             return False
@@ -111,14 +111,14 @@ class FastEstimates:
         requests, disturbed = market.tables(
             lambda row: row.kind == "payment" or window.may_change(row), steps, accepted
         )
-        # Compare the rows that may have changed with their twins, and copy all the others.
-        twins = [
+        # Compare the rows that may have changed with their counterparts, and copy all the others.
+        counterparts = [
             *filter(window.may_change, self._others),
-            *map(self._twins.__getitem__, sorted(needs_row)),
+            *map(self._counterparts.__getitem__, sorted(needs_row)),
         ]
         unchanged = [row for row in self._unchanged_others if not window.may_change(row)]
         unchanged += (row for step, row in self._unpunctual.items() if step not in needs_row)
-        table = self._baseline.joined(disturbed, twins, unchanged, window)
+        table = self._baseline.joined(disturbed, counterparts, unchanged, window)
         return self._baseline.money(table, requests.away, market.turns(), punctual)
 
     def _split_punctual(
