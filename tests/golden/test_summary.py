@@ -23,6 +23,7 @@ from chainsim.results.values.summary import (
     from_json,
     to_json,
 )
+from scenarios.tables.metrics import METRICS
 from tests.golden.sample_summary import GOOD, auction
 
 pytestmark = pytest.mark.slow
@@ -148,3 +149,18 @@ def test_summary_does_not_wrap_the_suggested_command() -> None:
 def test_summary_renders_identically_after_a_json_round_trip() -> None:
     again = from_json(to_json(GOOD).encode())
     assert frame(again, 80) == frame(GOOD, 80)
+
+
+def test_an_older_summary_loses_only_the_note_that_repeats_its_liveness_check() -> None:
+    check = CheckLine(name="liveness", kind="liveness", ok=True, judged=False, detail="too short")
+    notes = ("liveness is not judged: too short", "the run ends without a quorum")
+    stored = msgspec.structs.replace(GOOD, checks=(check,), notes=notes)
+    assert from_json(to_json(stored).encode()).notes == notes[1:]
+
+
+def test_an_older_summary_gets_the_figures_of_its_limits_from_their_names() -> None:
+    names = ("metric finality_p99", "metric till.total", "receipts BID OK")
+    lines = tuple(ExpectationLine(name=name, ok=True, wanted="1", got="1") for name in names)
+    loaded = from_json(to_json(msgspec.structs.replace(GOOD, expectations=lines)).encode())
+    titles = [line.title for line in loaded.expectations]
+    assert titles == [METRICS["finality_p99"].label, "till.total", "receipts BID OK"]

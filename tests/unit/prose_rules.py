@@ -45,12 +45,11 @@ PARSERS = {
     "studies/planning/cost_figures.py:cities_of": "a key of lines in the JSON of costs",
     "chain/proofs/file.py:_calls_itself_a_proof": "the field format in the JSON of a proof",
     "studies/stress/page/heat_map.py:_label_starts": "a time in the notation of scenarios",
-    "results/values/checks.py:title": "the key of an expectation in a summary",
     "results/values/money/ending.py:stored_failure": "a settlement's reason in a summary",
     "results/values/service/reasons.py:recorded_reason": "the cause of a period in a stored run",
     "report/wording/outcome/steps.py:_source_without_file": "a step's place, as the loader has it",
-    "report/wording/outcome/remarks.py:_is_concern": "a note of a check in a stored run",
     "results/values/service/reasons.py:worded": "the states of nodes in a stored reason",
-    "results/values/summary.py:_with_subject": "the name of an expectation in a stored run",
+    "results/values/summary.py:_migrated": "a note of a check in a stored run",
+    "results/values/summary.py:_migrated_expectation": "the name of an expectation in a stored run",
 }
 """The only functions that may read text, each with the fixed text that it parses."""

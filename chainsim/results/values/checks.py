@@ -182,6 +182,9 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     ``unfinished`` and ``caveat``. Up to release 0.14.0, it is unset."""
     untested: bool | msgspec.UnsetType = msgspec.UNSET
     """Set for a limit or check that fails because the run didn't test it."""
+    figure: str | msgspec.UnsetType = msgspec.UNSET
+    """For the subject ``metric``: the name of the figure that it limits. Up to release 0.19.0, it
+    is unset."""
 
     @property
     def warnings(self) -> list[Remark]:
@@ -199,8 +202,10 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def title(self) -> str:
         """The name to display. For a limit on a figure, it is that figure's label."""
-        labels = {f"metric {name}": metric.label for name, metric in METRICS.items()}
-        return labels.get(self.name, self.name.removeprefix("metric "))
+        if not self.figure:
+            return self.name
+        # A contract's figure is not in ``METRICS``, and has no label.
+        return METRICS[self.figure].label if self.figure in METRICS else self.figure
 
     @property
     def shown(self) -> Shown:

@@ -479,14 +479,22 @@ def to_json(summary: RunSummary, *, indent: int = 0) -> str:
 
 def from_json(text: bytes) -> RunSummary:
     """Parses a summary written by ``to_json``. Raises ``msgspec.MsgspecError`` if it is invalid."""
-    summary = decode_json(text, RunSummary)
-    lines = tuple(map(_with_subject, summary.expectations))
-    return msgspec.structs.replace(summary, expectations=lines)
+    return _migrated(decode_json(text, RunSummary))
 
 
-def _with_subject(line: ExpectationLine) -> ExpectationLine:
-    """Fill in an expectation's ``subject`` from its name, for summaries up to release 0.3.0."""
-    word = line.name.partition(" ")[0]
+def _migrated(summary: RunSummary) -> RunSummary:
+    """Brings the summary of an earlier release into today's form."""
+    # Up to release 0.19.0, a note repeated the detail of a liveness check without a verdict.
+    notes = tuple(note for note in summary.notes if not note.startswith("liveness is not judged: "))
+    lines = tuple(map(_migrated_expectation, summary.expectations))
+    return msgspec.structs.replace(summary, notes=notes, expectations=lines)
+
+
+def _migrated_expectation(line: ExpectationLine) -> ExpectationLine:
+    """Fills in what earlier releases stored only in an expectation's name: its ``subject`` (up to
+    0.3.0) and its ``figure`` (up to 0.19.0)."""
+    word, _, rest = line.name.partition(" ")
     other: Subject = "step" if "." in word else "refusals"
-    subject = next((known for known in get_args(Subject) if known == word), other)
-    return msgspec.structs.replace(line, subject=line.subject or subject)
+    subject = line.subject or next((known for known in get_args(Subject) if known == word), other)
+    figure = rest if subject == "metric" else msgspec.UNSET
+    return msgspec.structs.replace(line, subject=subject, figure=line.figure or figure)

@@ -191,6 +191,7 @@ def test_endless_elections_are_a_livelock_in_every_output_and_no_validator_is_ca
 
 def test_open_requests_without_a_verdict_get_a_cause() -> None:
     slow = fault('kind="slow-fsync", nodes=["v0", "v1", "v2"], factor=100.0, at="2s"')
-    [note] = run(*SHORT_ELECTIONS, slow, "consensus.request_timeout=200ms").notes
-    assert note.startswith("liveness is not judged: ")
-    assert "; the trace shows that the disks took up to " in note
+    summary = run(*SHORT_ELECTIONS, slow, "consensus.request_timeout=200ms")
+    [liveness] = [check for check in summary.checks if check.name == "liveness"]
+    assert (liveness.judged, summary.notes) == (False, ())
+    assert "; the trace shows that the disks took up to " in liveness.detail

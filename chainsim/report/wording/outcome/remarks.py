@@ -22,17 +22,12 @@ MIN_LAG: Final = 3
 
 def remarks(summary: RunSummary) -> Iterator[str]:
     """Yields the general notes: those of checks and faults, and those on waits, load and lag."""
-    yield from (note for note in summary.notes if not _is_concern(note))
+    yield from summary.notes
     yield from wait_for_order_notes(summary)
     yield from (fault.note for fault in summary.faults if fault.note)
     yield from full_window_notes(summary.service)
     yield from saturation_notes(summary.resources)
     yield from lag_notes(summary)
-
-
-def _is_concern(note: str) -> bool:
-    """Whether a note says that liveness is not judged. The verdict already warns of that."""
-    return note.startswith("liveness is not judged: ")
 
 
 def uncounted_wait_notes(summary: RunSummary) -> Iterator[str]:

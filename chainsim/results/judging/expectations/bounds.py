@@ -149,8 +149,7 @@ def limit_line(
         words += f" (worst in stage {stage})"
     elif not ok and peak_abroad and metric.name == SHARE_ABROAD:
         words += f" ({peak_abroad.token} at {clock_of(scenario).at(peak_abroad.at_us)})"
-    wanted, readable = f"{metric.op} {metric.value}", Shown(metric_wanted(metric), words)
-    return line(f"metric {metric.name}", ok, wanted, got, "", readable)
+    return _metric_line(metric, ok, got, words)
 
 
 def contract_limit_line(
@@ -161,8 +160,13 @@ def contract_limit_line(
 
     figure = figures.get(metric.name, ContractFigure())
     ok, got = figure.compare(metric.op, read_bound(metric.value, names))
-    wanted, readable = f"{metric.op} {metric.value}", Shown(metric_wanted(metric), got)
-    return line(f"metric {metric.name}", ok, wanted, got, "", readable)
+    return _metric_line(metric, ok, got, got)
+
+
+def _metric_line(metric: ExpectMetric, ok: bool, got: str, got_in_words: str) -> ExpectationLine:
+    wanted, readable = f"{metric.op} {metric.value}", Shown(metric_wanted(metric), got_in_words)
+    verdict = line(f"metric {metric.name}", ok, wanted, got, "", readable)
+    return replace(verdict, figure=metric.name)
 
 
 def _stage_with(figure: Measured, loads: Sequence[ServedLoad]) -> int | None:
