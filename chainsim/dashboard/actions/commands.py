@@ -58,8 +58,8 @@ def execute(run: LiveRun, line: str, leader: str | None) -> str:
         raise Refused(str(error.errors[0])) from None
     except VerbError as error:
         raise Refused(str(error)) from None
-    if dropped := run.drop_shipped_expectations():
-        note = f"dropped the shipped expectations: {', '.join(dropped)}"
+    if run.drop_shipped_expectations():
+        note = "the scenario's usual results are no longer required"
         return f"{message}; {note}" if message else note
     return message
 

@@ -371,8 +371,8 @@ class LiveRun:
         expect = msgspec.structs.replace(scenario.expect, **own)
         return changed_by_hand(msgspec.structs.replace(scenario, expect=expect))
 
-    def drop_shipped_expectations(self) -> list[str]:
-        """Drops them after a change by hand, and returns their keys. An undo restores them."""
+    def drop_shipped_expectations(self) -> bool:
+        """Drops them after a change by hand, and says if there were any. An undo restores them."""
         before, own = self.recording.base.expect, self._own_expect
         dropped = [key for key in DROPPED_KEYS if getattr(before, key) != getattr(own, key)]
         self.recording.base = self.with_own_expectations(self.recording.base)
@@ -381,7 +381,7 @@ class LiveRun:
         # The checks read these two expectations before the run, so it must be executed again.
         if ("sometimes" in dropped or "within" in dropped) and not self.REAL:
             self._execute_again()
-        return dropped
+        return bool(dropped)
 
     def continued(self) -> Scenario:
         """The scenario, with time for a further command if the run is over."""

@@ -13,6 +13,7 @@ import msgspec
 from chainsim.checks.base import Stall
 from chainsim.results.values.changes import Overtake
 from chainsim.support.text.remarks import Remark
+from nodes.ledger.values.codes import OK
 from scenarios.tables.metrics import METRICS
 
 Subject = Literal[
@@ -44,6 +45,9 @@ OF_WORKLOAD: Final[tuple[Subject, ...]] = ("step", "refusals", "verb")
 
 IGNORED: Final = "ignore"
 """The value of ``expect.safety`` or ``expect.liveness`` that accepts either outcome."""
+
+_IMPLIED: Final = (("safety", "holds"), ("liveness", "recovers"), ("verb", OK), ("refusals", OK))
+"""The subject and wanted value of each default: that the checks hold, and that steps succeed."""
 
 
 class FindingLine(msgspec.Struct, frozen=True, kw_only=True):
@@ -219,6 +223,11 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     def asked(self) -> bool:
         """Whether the expectation counts: False if it is ignored or not applicable."""
         return self.applicable and self.wanted != IGNORED
+
+    @property
+    def is_implied(self) -> bool:
+        """Whether every scenario expects this without saying so, as it expects safety."""
+        return (self.subject, self.wanted) in _IMPLIED
 
 
 class MisbehaviourLine(msgspec.Struct, frozen=True, kw_only=True):

@@ -107,9 +107,11 @@ class HandChanges:
         fields = [setting.field for setting in settings]
         by_hand = (FAULT, VALIDATORS, *LOAD_OPTIONS, TYPED, SEARCH)
         options = [field for field in fields if field in by_hand]
-        if options and (keys := drop_shipped_expectations(source, fields)):
+        if options and drop_shipped_expectations(source, fields):
             cause = "A search" if SEARCH in options else options[0]
-            self.notes.append(f"{cause} drops the shipped expectations: {', '.join(keys)}.")
+            self.notes.append(
+                f"{cause} changes the shipped scenario, so its usual results are not required."
+            )
         if SWEEP in fields:  # A sweep judges none of the other keys, so this needs no note.
             drop_shipped_expectations(source, fields, ["within"])
 

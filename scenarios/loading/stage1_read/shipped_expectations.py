@@ -22,13 +22,13 @@ DROPPED_KEYS: Final = (
 
 def drop_shipped_expectations(
     source: Source, overridden: Collection[str], keys: Collection[str] = DROPPED_KEYS
-) -> list[str]:
+) -> bool:
     """Remove the shipped expectations with these ``keys`` from the document, except those that one
-    of the ``overridden`` paths changes. Return the keys of the removed ones."""
+    of the ``overridden`` paths changes. Return whether any was removed."""
     chain = (source, *source.bases())
     origin = next((file for file in chain if file.name in shipped() and file.is_shipped), None)
     if origin is None:
-        return []
+        return False
     expect = table_at(source.document, "expect")
     allowed = allowed_refusals(expect)
     dropped = []
@@ -42,4 +42,4 @@ def drop_shipped_expectations(
             del expect[key]
     if "receipts" in dropped:
         expect["receipts"] = allowed
-    return dropped
+    return bool(dropped)

@@ -54,7 +54,7 @@ def test_the_opening_names_an_absent_party_and_counts_the_delayed_settlements(se
     assert (delays.settlements, delays.longest_us // SECOND) == (2, 40)
     assert opening == (
         "The network kept serving. For 45 s, east had no service; 2 of 4 settlements were "
-        f"{delays.predicate}, but none was late."
+        f"{delays.predicate} without missing a deadline."
     )
 
 
@@ -74,7 +74,7 @@ def test_a_failure_that_happens_anyway_leaves_room_for_the_delays():
     compared = 'expect.beside = "undisturbed"'
     _, opening = run([unfunded, *PAYMENTS], "crash node=east at=10s for=45s", settings=compared)
     assert "kept serving, but for 45 s, east had no service; 2 of 5 settlements" in opening
-    assert "none was late" not in opening
+    assert "without missing a deadline" not in opening
 
 
 @pytest.mark.parametrize(

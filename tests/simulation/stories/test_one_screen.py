@@ -6,6 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim
+from chainsim.report.wording.outcome.verdict import counted_expectations
 from chainsim.results.values.summary import FaultLine
 from nodes.touched import Deeds
 from scenarios import loader
@@ -39,7 +40,25 @@ def test_calm_run_has_no_timeline_and_no_row_without_news(calm):
     text = brief(calm, encoding="ascii")
     assert not lanes(text)
     assert re.findall(r"^  (\w+)  ", text, re.MULTILINE) == ["load", "blocks", "finality"]
-    assert re.search(r"everything holds: \d+ checks and 2 expectations\n", text)
+    assert re.search(r"everything holds: \d+ checks\n", text)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("settings", "changes", "counted"),
+    [
+        ({}, {}, []),
+        ({"expect.min_height": 1}, {}, ["min_height"]),
+        ({"expect.within": "10s"}, {}, ["liveness"]),
+        ({}, {"pay": "900 USD", "expect_code": "E_FUNDS"}, ["verb"]),
+        ({}, {"pay": "900 USD"}, ["verb"]),  # an implied expectation that fails the run
+    ],
+)
+def test_closing_line_counts_only_stated_expectations(settings, changes, counted):
+    payment = {"pay": "10 USD", "from": "alice", "to": "bob"} | changes
+    steps = [{"issue": "100 USD", "to": "alice"}, payment]
+    summary = chainsim.run({"parties": ["alice", "bob"], "steps": steps}, settings).summary
+    assert [line.subject for line in counted_expectations(summary)] == counted
 
 
 @pytest.mark.slow

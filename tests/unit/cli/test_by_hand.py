@@ -54,7 +54,7 @@ def test_added_validators_share_the_cities_and_set_warns_of_losing_them() -> Non
     grown = load("quick", ["--validators=6"], report=notes.append)
     assert grown.validators[:4] == load("quick").validators
     assert [node.city for node in grown.validators[4:]] == ["islamabad", "karachi"]
-    assert notes[0].startswith("--validators drops the shipped expectations: within, min_height,")
+    assert notes[0].startswith("--validators changes the shipped scenario, so its usual results")
     assert notes[1:] == ["--validators 6 adds v4, v5."]
     assert load("sandbox", ["validators=6"], report=notes.append).expect.changed_by_hand is None
     assert "discards" in notes[2]
@@ -101,7 +101,7 @@ def test_judgement_survives_in_the_run_folder(chainsim: Chainsim) -> None:
         "run", "quick", "--fault", "crash at=2s", "--set", "workload[0].rate=2/s", "--verbose"
     )
     assert run.returncode == 0
-    assert run.stderr.count("drops the shipped expectations") == 1
+    assert run.stderr.count("changes the shipped scenario") == 1
     assert chainsim("replay", "@last", "--verify").returncode == 0
 
 

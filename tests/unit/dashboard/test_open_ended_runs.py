@@ -106,7 +106,7 @@ def test_typed_command_drops_only_the_shipped_expectations_until_it_is_undone() 
     limit = "--limit=longest outage <= 1s"
     scenario, own = load("quick", [limit]), load("quick", [limit, "--typed="]).expect
     run = LiveRun(scenario, Recorder, own_expect=own)
-    assert "shipped expectations: within, min_height" in execute(run, "crash v1", None)
+    assert "usual results are no longer required" in execute(run, "crash v1", None)
     assert (run.scenario.expect.min_height, len(run.scenario.expect.metric)) == (None, 1)
     run.undo()
     assert run.scenario.expect == scenario.expect

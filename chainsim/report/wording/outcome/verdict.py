@@ -29,7 +29,7 @@ from chainsim.results.judging.outcome import (
 )
 from chainsim.results.values.outcome import Failure, Outcome
 from chainsim.results.values.service.periods import LONG_OUTAGE_US
-from chainsim.results.values.summary import CheckLine, RunSummary
+from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSummary
 from chainsim.results.wording import branches as fork_wording
 from chainsim.support.exit_codes import ExitCode
 from chainsim.support.text.prose import first_few, join_with_and
@@ -173,7 +173,7 @@ def full_verdict(summary: RunSummary) -> str:
 def _counts(summary: RunSummary) -> str:
     """The numbers of checks that hold, and of expectations that are met."""
     checks = [check for check in counted(summary) if check.judged]
-    asked = [line for line in summary.expectations if line.asked]
+    asked = counted_expectations(summary)
     counts = f"{sum(check.ok for check in checks)} of {len(checks)} checks hold"
     # Count the checks that reached no verdict by their label (``abstention``), as in "2 not
     # judged".
@@ -215,3 +215,14 @@ def counted(summary: RunSummary) -> tuple[CheckLine, ...]:
     during the run, so they are left out if the run was interrupted."""
     is_complete = summary.ended != "interrupted"
     return tuple(check for check in summary.checks if is_complete or check.kind != "coverage")
+
+
+def counted_expectations(summary: RunSummary) -> list[ExpectationLine]:
+    """Returns the expectations that the scenario states, and that the run could judge. An implied
+    one is counted only if it is why the run fails."""
+    fails_expectation = summary.exit_code == ExitCode.EXPECTATION
+    return [
+        line
+        for line in summary.expectations
+        if line.asked and (not line.is_implied or (fails_expectation and not line.ok))
+    ]

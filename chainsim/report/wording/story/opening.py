@@ -343,7 +343,7 @@ def _delay_clause(summary: RunSummary) -> str:
     count = f"{delays.settlements:,} of {plural(money.count('due'), 'settlement')}"
     words = f"{prefix}{count} {'were' if delays.settlements > 1 else 'was'} {delays.predicate}"
     if _has_settled_all(summary) and money.details.had_deadlines:
-        return f"{words}, but none was late"
+        return f"{words} without missing a deadline"
     return words
 
 

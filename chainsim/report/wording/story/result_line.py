@@ -11,7 +11,12 @@ from chainsim.report.wording.outcome.alarms import violations
 from chainsim.report.wording.outcome.concerns import OVERTAKEN, concerns, has_unmeasured_overtaking
 from chainsim.report.wording.outcome.harms import issuer_default_phrases
 from chainsim.report.wording.outcome.recovery import recovery_of
-from chainsim.report.wording.outcome.verdict import counted, failed_expectation, result_phrase
+from chainsim.report.wording.outcome.verdict import (
+    counted,
+    counted_expectations,
+    failed_expectation,
+    result_phrase,
+)
 from chainsim.report.wording.story.opening import downtime_text
 from chainsim.results.judging.outcome import outcome_of, untested_faults
 from chainsim.results.values.outcome import Concern
@@ -59,9 +64,10 @@ def result_line(summary: RunSummary) -> str:
     """Returns the result with its reason, followed by any unsafe quorum or issuer's default."""
     outcome, line = outcome_of(summary), result_phrase(summary)
     if outcome.tone == "good":
-        checks = plural(sum(check.judged for check in counted(summary)), "check")
-        expectations = plural(sum(entry.asked for entry in summary.expectations), "expectation")
-        line += f": {checks} and {expectations}"
+        checks = sum(check.judged for check in counted(summary))
+        line += f": {plural(checks, 'check')}"
+        if expectations := len(counted_expectations(summary)):
+            line += f" and {plural(expectations, 'expectation')}"
     elif summary.exit_code == ExitCode.EXPECTATION:
         line += f": {failed_expectation(summary)}"
     elif outcome.violated:
