@@ -118,7 +118,7 @@ windows:
 
 mutants:
 	@$(INSTALL) run
-	@$(PY) -m chainsim mutants $(ARGS)
+	@$(PY) -m tools.campaigns $(ARGS)
 
 counterexamples:
 	@$(INSTALL) test

@@ -35,10 +35,4 @@ for command in "run sovereign-day" "new my-first" "run my-first.toml" "replay @l
         exit 1
     }
 done
-for command in goals mutants; do
-    chainsim $command 2>&1 | grep -q "root of a clone" || {
-        echo "From the wheel, 'chainsim $command' doesn't say that it needs a clone." >&2
-        exit 1
-    }
-done
 echo "The wheel works in an empty folder."

@@ -13,7 +13,7 @@ To add a workload:
    and list it in ``WORKLOADS``. Bulk load overrides ``ordering()``. Give it a section in
    docs/reference/verbs-and-workloads.md, whose block is generated from its docstrings.
 2. Test it, and add a wrong file to ``tests/wrong_scenarios/``.
-3. Add a row to ``tools/growth/rows.py``, and check with ``chainsim bench --growth ROW`` that its
+3. Add a row to ``tools/growth/rows.py``, and check with ``python -m tools.growth ROW`` that its
    cost is linear.
 """
 

@@ -1,6 +1,6 @@
 """The main table of mutants: deliberate bugs, each a small in-memory patch of the code.
 
-``python -m chainsim mutants`` searches for each by exploring. To add one, write a context manager
+``python -m tools.campaigns`` searches for each by exploring. To add one, write a context manager
 that swaps in the broken code, and add its row.
 """
 

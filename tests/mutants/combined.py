@@ -1,6 +1,6 @@
 """Mutants of PBFT that need two conditions at once.
 
-Run them with ``python -m chainsim mutants --module tests.mutants.combined``.
+Run them with ``python -m tools.campaigns --module tests.mutants.combined``.
 """
 
 from contextlib import AbstractContextManager

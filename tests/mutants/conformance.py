@@ -1,6 +1,6 @@
 """Mutants that break a rule of QBFT or of recovery, while the chain goes on.
 
-Run ``python -m chainsim mutants --module tests.mutants.conformance --set consensus.protocol=qbft``.
+Run ``python -m tools.campaigns --module tests.mutants.conformance --set consensus.protocol=qbft``.
 """
 
 from contextlib import AbstractContextManager

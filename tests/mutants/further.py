@@ -1,6 +1,6 @@
 """Further mutants, specific to this implementation.
 
-Run them with ``python -m chainsim mutants --module tests.mutants.further``.
+Run them with ``python -m tools.campaigns --module tests.mutants.further``.
 """
 
 from consensus.pbft import new_view

@@ -1,6 +1,6 @@
 """Mutants of the ledger that harm an owner, or break a limit or a halt, while all balances add up.
 
-Run them with ``python -m chainsim mutants --module tests.mutants.ledger``.
+Run them with ``python -m tools.campaigns --module tests.mutants.ledger``.
 """
 
 from msgspec.structs import replace

@@ -1,7 +1,7 @@
 """Mutants that show only after several changes of the validator set, with a list of leaders, or
 after a change of settings.
 
-Run them with ``python -m chainsim mutants --module tests.mutants.membership``. Number 904 needs
+Run them with ``python -m tools.campaigns --module tests.mutants.membership``. Number 904 needs
 ``--set consensus.protocol=tests.mutants.membership:Variant``.
 """
 

@@ -1,6 +1,6 @@
 """QBFT mutants: real bugs of this protocol family, and the PBFT mutants that carry over.
 
-Run ``python -m chainsim mutants --module tests.mutants.qbft --set consensus.protocol=qbft``.
+Run ``python -m tools.campaigns --module tests.mutants.qbft --set consensus.protocol=qbft``.
 """
 
 from contextlib import AbstractContextManager

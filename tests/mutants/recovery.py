@@ -1,6 +1,6 @@
 """Mutants of recovery, replayed proofs, membership and round changes.
 
-Run ``python -m chainsim mutants --module tests.mutants.recovery --only ...``. 501 to 507 and 520
+Run ``python -m tools.campaigns --module tests.mutants.recovery --only ...``. 501 to 507 and 520
 to 523 are in shared code, 518 and 519 in PBFT. 502 and 508 to 517 need
 ``--set consensus.protocol=qbft``.
 """

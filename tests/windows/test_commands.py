@@ -63,9 +63,9 @@ def test_commands_end_as_on_linux(chainsim, small, tour):
         assert (done.returncode, text in output) == (code, True), f"{command}\n{output}"
 
 
-def test_the_tours_leave_out_only_the_tools_for_contributors():
+def test_the_tours_leave_out_no_command():
     lines = [*REAL, *(command for tour in TOURS.values() for command, _, _ in tour)]
-    assert set(COMMANDS) - {line.split()[0] for line in lines} == {"mutants", "goals"}
+    assert set(COMMANDS) - {line.split()[0] for line in lines} == set()
 
 
 @pytest.mark.parametrize("command", REAL)

@@ -40,11 +40,15 @@ class Verdict(NamedTuple):
 
 
 def chainsim(
-    *arguments: str, hash_seed: int = 0, environment: Mapping[str, str] | None = None
+    *arguments: str,
+    hash_seed: int = 0,
+    environment: Mapping[str, str] | None = None,
+    program: str = "chainsim",
 ) -> subprocess.CompletedProcess[str]:
-    """Runs ``chainsim`` and waits for it; raises KeyboardInterrupt if it was interrupted."""
+    """Runs ``chainsim``, or the module ``program``, and waits for it; raises KeyboardInterrupt if
+    it was interrupted."""
     done = subprocess.run(
-        [sys.executable, "-m", "chainsim", *arguments],
+        [sys.executable, "-m", program, *arguments],
         cwd=ROOT,
         env={**os.environ, "PYTHONHASHSEED": str(hash_seed), **(environment or {})},
         capture_output=True,
@@ -56,11 +60,13 @@ def chainsim(
     return done
 
 
-def chainsim_json(*arguments: str, hash_seed: int = 0, out: bool = True) -> tuple[int, Any]:
+def chainsim_json(
+    *arguments: str, hash_seed: int = 0, out: bool = True, program: str = "chainsim"
+) -> tuple[int, Any]:
     """Run with ``--json``; return (exit code, output). With ``out``, run folders are temporary."""
     with tempfile.TemporaryDirectory(prefix="chainsim-acceptance-") as folder:
         where = ("--out", folder) if out else ()
-        done = chainsim(*arguments, "--json", *where, hash_seed=hash_seed)
+        done = chainsim(*arguments, "--json", *where, hash_seed=hash_seed, program=program)
     try:
         return done.returncode, json.loads(done.stdout)
     except ValueError:

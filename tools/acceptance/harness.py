@@ -1,4 +1,4 @@
-"""Acceptance of the test harness: the measurements that ``chainsim goals`` reads.
+"""Acceptance of the test harness: the measurements that ``tools.goals`` reads.
 
 Covers sweeps of correct code with every strategy, determinism across hash seeds and Python versions
 (in ``.venv-*``), shrinking against reference scenarios, fork forensics, speed, and a quick mutation

@@ -1,4 +1,4 @@
-"""Measurements that ``chainsim goals`` rates. Each returns a dict for an acceptance journal."""
+"""Measurements that ``tools.goals`` rates. Each returns a dict for an acceptance journal."""
 
 import json
 import os

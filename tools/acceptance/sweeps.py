@@ -105,8 +105,8 @@ def mutation_steps(mutants: Iterable[Mutant], scale: Scale, *options: str) -> li
 def _mutation_run(number: int, options: Sequence[str]) -> dict[str, Any]:
     each = [word for strategy in STRATEGIES for word in ("--strategy", strategy)]
     _, printed = chainsim_json(
-        "mutants", "--only", str(number), "--seeds", str(MUTANT_SEEDS), "--jobs", str(CORES), *each,
-        *options, out=False,
+        "--only", str(number), "--seeds", str(MUTANT_SEEDS), "--jobs", str(CORES), *each, *options,
+        out=False, program="tools.campaigns",
     )  # fmt: skip
     (row,) = printed["mutants"]
     return {

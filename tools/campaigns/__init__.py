@@ -1,1 +1,1 @@
-"""``chainsim mutants``: measures how quickly exploring finds the bugs of ``tests.mutants``."""
+"""Measures how quickly exploring finds the bugs of ``tests.mutants``."""

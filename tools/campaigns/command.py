@@ -1,25 +1,29 @@
-"""The body of ``chainsim mutants``."""
+"""The command line of ``python -m tools.campaigns``.
+
+A *mutant* is a deliberate bug. A *sweep* runs many seeds with random faults, which its *strategy*
+draws.
+"""
 
 from functools import partial
 from pathlib import Path
 from typing import Final
 
 import msgspec
+import rich_click as click
 
 from chainsim.api.sweep_plan import parse_known_names
 from chainsim.checks.suite import CHECKS, ON_REQUEST
-from chainsim.cli.common import output
+from chainsim.cli.common import options, output
 from chainsim.cli.common.progress import interruptible
 from chainsim.cli.common.scenario_argument import load
 from chainsim.cli.common.sweep_progress import watching_sweep
 from chainsim.cli.find_failures.explore import parse_seed_range
-from chainsim.cli.selftest.mutants import BEST
 from chainsim.explore import mutants as planting
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import Mutant
 from chainsim.explore.sweep.outcome import BROKEN
 from chainsim.explore.sweep.pools import executor_for
-from chainsim.explore.sweep.strategies import STRATEGIES
+from chainsim.explore.sweep.strategies import STRATEGIES, WITH_NETWORK
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_kinds import OutputKind, matching, refuse_replacing, write_output
 from chainsim.support.stopping import terminable
@@ -41,13 +45,53 @@ from tools.commit import commit
 from tools.journal import Journal
 
 _SAVED: Final = OutputKind("table of mutants", matching(rb'\{\s*"base": [^\n]*\s*"module": '))
+BEST: Final = "swarm"
+"""The default strategy: it detects the most mutants with the fewest seeds."""
 QUICK: Final = (2_000, 1)
 """Default (seeds per sweep, sweeps); takes minutes."""
 FULL: Final = (10_000, 5)
 """(Seeds per sweep, sweeps) with ``--full``; takes hours."""
 
 
-def run(
+@click.command()
+@click.option(
+    "--full", is_flag=True, help="5 sweeps of 10000 seeds with each strategy; can be continued."
+)
+@click.option("--seeds", metavar="N[:M]", help="Seeds of a sweep, at most.  [default: 2000]")
+@click.option(
+    "--sweeps",
+    type=click.IntRange(1, 1000),
+    help="Sweeps, each over its own range of seeds.  [default: 1]",
+)
+@options.jobs
+@click.option("--only", metavar="1,2", help="Only the bugs with these numbers.")
+@click.option(
+    "--strategy",
+    "strategies",
+    type=click.Choice(WITH_NETWORK),
+    multiple=True,
+    help=f"May be repeated.  [default: {BEST}]",
+)
+@click.option("--without", metavar="A,B", help="Count as if these properties were switched off.")
+@click.option("--module", default="", help="The module with the mutants.  [default: tests.mutants]")
+@options.overrides_option("Change a value of the scenarios in which bugs are looked for.")
+@click.option(
+    "--shrink/--no-shrink",
+    default=None,
+    help="Also print the smallest scenario that shows each.  [default: only its size, with --full]",
+)
+@click.option("--fresh", is_flag=True, help="Restart --full instead of resuming.")
+@click.option(
+    "--from",
+    "source",
+    metavar="FILE",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="Print a saved table, and run nothing.",
+)
+@options.file("--save", "Save the table as JSON.")
+@options.as_json
+@options.out("Where the journal of --full goes.")
+def command(
     *,
     full: bool,
     seeds: str | None,
@@ -65,7 +109,12 @@ def run(
     as_json: bool,
     out: Path,
 ) -> int:
-    """Takes the options of the command, and returns its exit code."""
+    """Apply known bugs (mutants) one at a time, in memory, and explore until each is detected.
+
+    Consensus mutants use one base scenario, ledger mutants another with a coupon day. Each sweep
+    has its own range of seeds; the table gives the median number needed. --full keeps a journal and
+    resumes from it. Exits with 1 if a mutant survives.
+    """
     off = _checks(without)
     if source is not None:
         return _show(_saved(source).without(off), as_json=as_json, texts=bool(shrink))

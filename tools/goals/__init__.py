@@ -1,1 +1,1 @@
-"""``chainsim goals``: compares the acceptance measurements with their targets."""
+"""Compares the acceptance measurements with their targets."""

@@ -1,4 +1,4 @@
-"""The body of ``chainsim goals``."""
+"""The command line of ``python -m tools.goals``."""
 
 from collections import Counter
 from importlib import import_module
@@ -6,9 +6,10 @@ from pathlib import Path
 from typing import Any, Final
 
 import msgspec
+import rich_click as click
 
 from chainsim._packages import ROOT
-from chainsim.cli.common import output
+from chainsim.cli.common import options, output
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_kinds import OutputKind, matching, refuse_replacing, write_output
 from tools.commit import commit
@@ -18,7 +19,21 @@ SAMPLE_SEEDS: Final = 32
 _SAVED: Final = OutputKind("table of goals", matching(rb'\[\s*(\]\s*\Z|\{\s*"area": )'))
 
 
-def run(
+@click.command()
+@click.option(
+    "--measure", type=click.Choice(("quick",)), help="Measure a small sample for each goal now."
+)
+@options.jobs
+@click.option(
+    "--journals",
+    metavar="DIR",
+    type=options.FOLDER,
+    help="Where `make acceptance` keeps its results.  [default: .acceptance]",
+)
+@options.file("--bugs", "The saved table of mutants.  [default: tests/measured/mutants.json]")
+@options.file("--save", "Save the results in the format of tests/measured/goals.json.")
+@options.as_json
+def command(
     *,
     measure: str | None,
     jobs: int,
@@ -27,7 +42,11 @@ def run(
     save: Path | None,
     as_json: bool,
 ) -> int:
-    """Takes the options of the command, and returns its exit code."""
+    """Compare the results of `make acceptance` and `make mutants` with their targets.
+
+    Goals not measured here use the results saved in the checkout. Exits with 1 unless every goal
+    is reached.
+    """
     if bugs is not None and not bugs.exists():
         raise Refused(f"{bugs} does not exist")
     if journals is not None and not journals.is_dir():

@@ -1,4 +1,4 @@
-"""Rates acceptance measurements and mutation results against the targets of ``chainsim goals``."""
+"""Rates acceptance measurements and mutation results against the project's targets."""
 
 from collections.abc import Iterator
 from math import inf
@@ -16,7 +16,7 @@ from tools.campaigns.table import BugTable, best_strategy
 REACHED, SHORT, PARTLY, MISSING = "reached", "falls short", "partly measured", "not measured"
 HARNESS: Final = "make acceptance AREA=harness"
 BENCH: Final = "chainsim bench"
-TABLE: Final = "chainsim mutants --full --jobs 2 --save tests/measured/mutants.json"
+TABLE: Final = "python -m tools.campaigns --full --jobs 2 --save tests/measured/mutants.json"
 
 CLEAN_SEEDS: Final = 100_000
 SEEDS: Final = 10_000
@@ -86,7 +86,7 @@ def read_journals(folder: Path) -> Results:
 
 
 def read_table(path: Path) -> BugTable | None:
-    """Reads a file of ``mutants --save``; returns None if it is missing or invalid."""
+    """Reads a file of ``tools.campaigns --save``; returns None if it is missing or invalid."""
     try:
         return decode_json(path.read_bytes(), BugTable)
     except OSError, msgspec.DecodeError:
@@ -100,7 +100,7 @@ def read_saved(path: Path) -> dict[str, Line]:
     except FileNotFoundError:
         return {}
     except (OSError, msgspec.DecodeError, UnicodeDecodeError) as error:
-        raise Refused(f"{path}: not written by chainsim goals --save: {error}") from error
+        raise Refused(f"{path}: not written by tools.goals --save: {error}") from error
 
 
 def _under(results: Results, prefix: str) -> Results:

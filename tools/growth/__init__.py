@@ -1,1 +1,1 @@
-"""The growth benchmark, ``chainsim bench --growth``: does the cost of a run follow its size?"""
+"""The growth benchmark: does the cost of a run follow its size?"""

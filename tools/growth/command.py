@@ -1,4 +1,4 @@
-"""``chainsim bench --growth``: measures rows in subprocesses, and prints and saves the table."""
+"""``python -m tools.growth``: measures rows in subprocesses, and prints and saves the table."""
 
 import os
 import platform
@@ -8,9 +8,10 @@ from pathlib import Path
 from typing import Final
 
 import msgspec
+import rich_click as click
 
 from chainsim import __version__
-from chainsim.cli.common import output
+from chainsim.cli.common import options, output
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_kinds import OutputKind, matching, refuse_replacing, write_output
 from scenarios.errors import did_you_mean
@@ -26,8 +27,17 @@ HEADER: Final = (
 _SAVED: Final = OutputKind("table of growth", matching(rb'\{\s*"growth": \d'))
 
 
-def run(rows: tuple[str, ...], save: Path | None, *, listing: bool, as_json: bool) -> int:
-    """Measures ``rows``, or all of them. Exits with 1 if a run fails or a row misses the goal."""
+@click.command()
+@click.argument("rows", nargs=-1)
+@click.option("--list", "listing", is_flag=True, help="List the rows, measure nothing.")
+@options.file("--save", "Save the results.")
+@options.as_json
+def command(rows: tuple[str, ...], save: Path | None, *, listing: bool, as_json: bool) -> int:
+    """Compare the cost per unit of workloads at sizes N and 10 N.
+
+    ROWS are names from --list, and ROW=N sets a row's size. Without any, all rows are measured.
+    Exits with 1 if a run fails or a row misses the goal.
+    """
     if listing:
         for name, (make, _) in ROWS.items():
             output.write(f"{name:<18}{make.__doc__}\n")
@@ -64,7 +74,7 @@ def _sized(row: str) -> tuple[str, int]:
     """The name and N of ``ROW`` or ``ROW=N``."""
     name, has_size, size = row.partition("=")
     if name not in ROWS:
-        raise Refused(f'no row "{name}"{did_you_mean(name, ROWS)}; see --growth --list')
+        raise Refused(f'no row "{name}"{did_you_mean(name, ROWS)}; see --list')
     if has_size and not (size.isdecimal() and int(size) > 1):
         raise Refused(f'"{row}": wanted a size of at least 2, like {name}={ROWS[name][1]}')
     return name, int(size) if has_size else ROWS[name][1]

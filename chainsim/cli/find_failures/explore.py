@@ -33,14 +33,14 @@ class StrategyChoice(click.Choice[str]):
 
     case_sensitive = True
 
-    def __init__(self, *, needs_network: bool = False) -> None:
-        self._needs_network = needs_network
+    def __init__(self) -> None:
+        """Unlike click's class, this one takes no choices."""
 
     @cached_property
     def choices(self) -> tuple[str, ...]:  # type: ignore[override]
-        from chainsim.explore.sweep.strategies import OFFERED, WITH_NETWORK
+        from chainsim.explore.sweep.strategies import OFFERED
 
-        return WITH_NETWORK if self._needs_network else OFFERED
+        return OFFERED
 
 
 def _require_scenario(context: click.Context, _: click.Parameter, name: str | None) -> str | None:

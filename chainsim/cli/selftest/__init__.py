@@ -1,1 +1,1 @@
-"""The commands of the section "Test chainsim itself" of ``--help``, and the hidden ``goals``."""
+"""The commands of the section "Test chainsim itself" of ``--help``."""

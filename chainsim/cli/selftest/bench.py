@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 import rich_click as click
 
 from chainsim.cli.common import options, output
-from chainsim.cli.common.installation import run_from_checkout
 from chainsim.support.exit_codes import ExitCode
 from chainsim.support.output_kinds import BENCHMARK, write_output
 from scenarios.errors import did_you_mean
@@ -29,11 +28,6 @@ if TYPE_CHECKING:
     is_flag=True,
     help="Include the long rows, except a million holders and etcd: hours on a slow machine.",
 )
-@click.option(
-    "--growth",
-    is_flag=True,
-    help="Compare the cost per unit of workloads at sizes N and 10 N. Needs a clone.",
-)
 @click.option("--list", "listing", is_flag=True, help="List the rows, measure nothing.")
 @click.option("--save", type=click.Path(path_type=Path), metavar="FILE", help="Save the results.")
 @click.option(
@@ -46,7 +40,6 @@ if TYPE_CHECKING:
 def command(
     rows: tuple[str, ...],
     everything: bool,
-    growth: bool,
     listing: bool,
     save: Path | None,
     compare: Path | None,
@@ -54,15 +47,8 @@ def command(
 ) -> int:
     """Measure how much CPU time a decision, a run or a transaction takes on this machine.
 
-    ROWS are names from --list. Without any, all short rows are measured. With --growth,
-    ROW=N sets a row's size.
+    ROWS are names from --list. Without any, all short rows are measured.
     """
-    if growth:
-        if everything or compare is not None:
-            raise click.UsageError("--all and --compare don't apply to --growth")
-        given = {"rows": rows, "save": save, "listing": listing, "as_json": as_json}
-        return run_from_checkout("bench --growth", "tools.growth.command", given)
-
     from chainsim.benchmark import runner
     from chainsim.benchmark.catalogue import ENTRIES, default_rows
 

@@ -51,17 +51,18 @@ def environment(**extra: str) -> dict[str, str]:
 def chainsim(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> Chainsim:
-    """Runs a command in-process; keyword arguments set environment variables."""
+    """Runs a command in-process; keyword arguments set environment variables. ``main`` is the entry
+    point, for a program other than chainsim."""
     monkeypatch.chdir(tmp_path)
     for name in UNWANTED:
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("TERM", "xterm")
 
-    def run(*arguments: str, **extra: str) -> Done:
+    def run(*arguments: str, main: Callable[..., None] | None = None, **extra: str) -> Done:
         with monkeypatch.context() as changed, pytest.raises(SystemExit) as end:
             for name, value in extra.items():
                 changed.setenv(name, value)
-            entry.main(arguments)
+            (main or entry.main)(arguments)
         captured = capsys.readouterr()
         assert isinstance(end.value.code, int)
         return Done(arguments, end.value.code, captured.out, captured.err)

@@ -107,7 +107,7 @@ CALLS = {
 
 
 WITHOUT_RUN = {
-    *("list", "new", "schema", "calibrate", "mutants", "bench", "goals"),
+    *("list", "new", "schema", "calibrate", "bench"),
     *("node", "submit", "collect"),  # they take the folders of a deployment
 }
 """The commands that take neither a run nor a scenario."""

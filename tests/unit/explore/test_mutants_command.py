@@ -1,4 +1,4 @@
-"""The ``chainsim mutants`` command."""
+"""The command ``python -m tools.campaigns``."""
 
 import json
 from functools import partial
@@ -6,16 +6,22 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.cli.common import installation
 from tests.unit.cli.conftest import Chainsim
 from tools.campaigns import campaign as hunting
+from tools.campaigns.command import command
+from tools.program import run_program
 
 BOTH = ("--strategy", "random", "--strategy", "swarm")
 
 
+@pytest.fixture
+def mutants(chainsim: Chainsim) -> Chainsim:
+    return partial(chainsim, main=partial(run_program, command))
+
+
 @pytest.mark.acceptance
-def test_mutants_json_has_a_row_per_mutant_and_a_cell_per_strategy(chainsim: Chainsim) -> None:
-    done = chainsim("mutants", "--only", "23,32", "--seeds", "4", *BOTH, "--json")
+def test_mutants_json_has_a_row_per_mutant_and_a_cell_per_strategy(mutants: Chainsim) -> None:
+    done = mutants("--only", "23,32", "--seeds", "4", *BOTH, "--json")
     assert done.returncode == 0, done.stderr
     rows = json.loads(done.stdout)["mutants"]
     assert [row["base"] for row in rows] == ["explore-base", "explore-money"]
@@ -27,8 +33,8 @@ def test_mutants_json_has_a_row_per_mutant_and_a_cell_per_strategy(chainsim: Cha
 
 
 @pytest.mark.slow
-def test_an_inapplicable_mutant_is_listed_with_its_reason(chainsim: Chainsim) -> None:
-    done = chainsim("mutants", "--module", "tests.unit.explore.unplantable", "--json")
+def test_an_inapplicable_mutant_is_listed_with_its_reason(mutants: Chainsim) -> None:
+    done = mutants("--module", "tests.unit.explore.unplantable", "--json")
     assert done.returncode == 0, done.stderr
     [row] = json.loads(done.stdout)["mutants"]
     assert (row["applicable"], row["hunts"]) == (False, [])
@@ -36,64 +42,52 @@ def test_an_inapplicable_mutant_is_listed_with_its_reason(chainsim: Chainsim) ->
 
 
 @pytest.mark.slow
-def test_a_surviving_mutant_exits_1(chainsim: Chainsim) -> None:
-    asked = ("mutants", "--only", "30", "--seeds", "1", "--strategy", "random")
-    done = chainsim(*asked, COLUMNS="200")
+def test_a_surviving_mutant_exits_1(mutants: Chainsim) -> None:
+    asked = ("--only", "30", "--seeds", "1", "--strategy", "random")
+    done = mutants(*asked, COLUMNS="200")
     assert done.returncode == 1
     assert "not found" in done.stdout
     assert "0 of 1 found" in done.stdout
 
 
-@pytest.mark.parametrize("command", ["mutants", "goals"])
-def test_tools_of_a_clone_exit_2_with_advice_in_an_installed_package(
-    chainsim: Chainsim, command: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(
-        installation, "__file__", "site-packages/chainsim/cli/common/installation.py"
-    )
-    done = chainsim(command)
-    assert done.returncode == 2
-    assert "run it from the root of a clone" in done.stderr
-
-
 @pytest.mark.slow
-def test_an_unknown_mutant_or_module_gives_an_explanatory_error(chainsim: Chainsim) -> None:
-    assert "run from the root" in chainsim("mutants", "--module", "no_tests.mutants").stderr
-    assert 'no mutant "99"' in chainsim("mutants", "--only", "99").stderr
+def test_an_unknown_mutant_or_module_gives_an_explanatory_error(mutants: Chainsim) -> None:
+    assert "run from the root" in mutants("--module", "no_tests.mutants").stderr
+    assert 'no mutant "99"' in mutants("--only", "99").stderr
 
 
 @pytest.mark.acceptance
 def test_a_full_campaign_resumes_and_its_saved_table_prints_identically(
-    chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
+    mutants: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The second call asks for one more sweep: the first two come from the journal."""
     monkeypatch.setattr(hunting, "shrunk", partial(hunting.shrunk, limit_s=0.5))
-    asked = ("mutants", "--full", "--only", "23", "--seeds", "40", "--strategy", "swarm")
-    first = chainsim(*asked, "--sweeps", "2", "--save", "table.json", COLUMNS="200")
+    asked = ("--full", "--only", "23", "--seeds", "40", "--strategy", "swarm")
+    first = mutants(*asked, "--sweeps", "2", "--save", "table.json", COLUMNS="200")
     assert first.returncode == 0, first.stderr
     assert "2 independent sweeps of at most 40 seeds" in first.stdout
     assert "(1 in " in first.stdout
     assert " → " in first.stdout
-    again = chainsim(*asked, "--sweeps", "3", "--json")
+    again = mutants(*asked, "--sweeps", "3", "--json")
     assert again.stderr.count("23 fsync skipped: swarm ") == 1
     (row,) = json.loads(again.stdout)["mutants"]
     assert [hunt["sweep"] for hunt in row["hunts"]] == [0, 1, 2]
     assert [hunt["first"] for hunt in row["hunts"]] == [0, 40, 80]
-    saved = chainsim("mutants", "--from", "table.json", COLUMNS="200")
+    saved = mutants("--from", "table.json", COLUMNS="200")
     assert saved.stdout == first.stdout
-    fresh = chainsim(*asked, "--sweeps", "1", "--fresh")
+    fresh = mutants(*asked, "--sweeps", "1", "--fresh")
     assert fresh.stderr.count("23 fsync skipped: swarm ") == 1
 
 
 @pytest.mark.slow
-def test_a_mutant_survives_if_its_detecting_checks_are_disabled(chainsim: Chainsim) -> None:
-    asked = ("mutants", "--only", "21", "--seeds", "40")
-    assert chainsim(*asked, "--save", "table.json").returncode == 0
+def test_a_mutant_survives_if_its_detecting_checks_are_disabled(mutants: Chainsim) -> None:
+    asked = ("--only", "21", "--seeds", "40")
+    assert mutants(*asked, "--save", "table.json").returncode == 0
     seen_by = "liveness,specification"
-    blind = chainsim("mutants", "--from", "table.json", "--without", seen_by, COLUMNS="200")
+    blind = mutants("--from", "table.json", "--without", seen_by, COLUMNS="200")
     assert blind.returncode == 1
     assert "0 of 1 found" in blind.stdout
-    other = chainsim("mutants", "--from", "table.json", "--without", "agreement")
+    other = mutants("--from", "table.json", "--without", "agreement")
     assert other.returncode == 0
 
 
@@ -109,10 +103,10 @@ def test_a_mutant_survives_if_its_detecting_checks_are_disabled(chainsim: Chains
     ],
 )
 def test_invalid_mutants_options_exit_2_with_a_message(
-    chainsim: Chainsim, arguments: tuple[str, ...], says: str
+    mutants: Chainsim, arguments: tuple[str, ...], says: str
 ) -> None:
     Path("not-json.txt").write_text("hello")
-    done = chainsim("mutants", *arguments)
+    done = mutants(*arguments)
     assert done.returncode == 2
     assert says in " ".join(done.stderr.split())
     assert "Traceback" not in done.stderr

@@ -1,7 +1,7 @@
 """Tests of the acceptance measurements and of the ``goals`` command."""
 
 import json
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 
 import pytest
@@ -11,7 +11,14 @@ from consensus.types import max_faulty
 from scenarios.loader import load
 from tests.unit.cli.conftest import Chainsim
 from tools.acceptance import forks, measure
+from tools.goals.command import command
 from tools.goals.rating import GOALS, PARTLY, SHORT, rate
+from tools.program import run_program
+
+
+@pytest.fixture
+def goals(chainsim: Chainsim) -> Chainsim:
+    return partial(chainsim, main=partial(run_program, command))
 
 
 @pytest.mark.acceptance
@@ -106,17 +113,17 @@ def test_quick_sample_includes_every_kind_of_measurement() -> None:
 
 
 def test_goals_without_measurements_exits_1_and_names_the_measuring_command(
-    chainsim: Chainsim, tmp_path: Path
+    goals: Chainsim, tmp_path: Path
 ) -> None:
     empty = tmp_path / "none"
     empty.mkdir()
     (tmp_path / "bugs.json").write_text("{}")
-    asked = ("goals", "--journals", str(empty), "--bugs", str(tmp_path / "bugs.json"))
-    done = chainsim(*asked, COLUMNS="200")
+    asked = ("--journals", str(empty), "--bugs", str(tmp_path / "bugs.json"))
+    done = goals(*asked, COLUMNS="200")
     assert done.returncode == 1
     assert done.stdout.splitlines()[-1] == "no goal was measured"
     assert "make acceptance AREA=harness" in done.stdout
-    lines = json.loads(chainsim(*asked, "--json").stdout)["goals"]
+    lines = json.loads(goals(*asked, "--json").stdout)["goals"]
     assert [line["goal"] for line in lines] == [goal for _, goal, _ in GOALS.values()]
 
 
@@ -128,37 +135,37 @@ def test_goals_without_measurements_exits_1_and_names_the_measuring_command(
     ],
 )
 def test_goals_counts_unmeasured_goals_apart_and_still_exits_1(
-    chainsim: Chainsim, tmp_path: Path, seeds: int, tally: str
+    goals: Chainsim, tmp_path: Path, seeds: int, tally: str
 ) -> None:
     result = {"seeds": seeds, "forks": 1, "escaped": [], "innocents": [], "refused": []}
     (tmp_path / "harness.jsonl").write_text(json.dumps(["forensics/0", result]))
     no_table = tmp_path / "bugs.json"
     no_table.write_text("{}")
-    done = chainsim("goals", "--journals", str(tmp_path), "--bugs", str(no_table), COLUMNS="200")
+    done = goals("--journals", str(tmp_path), "--bugs", str(no_table), COLUMNS="200")
     assert done.stdout.splitlines()[-1] == f"{tally}; {len(GOALS) - 1} more not measured"
     assert done.returncode == 1
 
 
-def test_goals_names_a_missed_goal_and_its_failing_seed(chainsim: Chainsim, tmp_path: Path) -> None:
+def test_goals_names_a_missed_goal_and_its_failing_seed(goals: Chainsim, tmp_path: Path) -> None:
     journal = ["forensics/0", {"seeds": 1, "forks": 1, "escaped": [7], "innocents": [],
                                "refused": []}]  # fmt: skip
     (tmp_path / "harness.jsonl").write_text(json.dumps(journal))
-    done = chainsim("goals", "--journals", str(tmp_path), COLUMNS="200")
+    done = goals("--journals", str(tmp_path), COLUMNS="200")
     assert "too few at 7" in done.stdout
     assert "falls short      forensics: f+1 culprits in every fork" in done.stdout
 
 
 def test_goals_with_measure_quick_reports_newly_measured_samples(
-    chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
+    goals: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     step = ("bench/twins", lambda: {"name": "twins", "per_s": 123})
     monkeypatch.setattr(measure, "samples", lambda *_: [step])
-    assert "123 schedules/s" in chainsim("goals", "--measure", "quick").stdout
+    assert "123 schedules/s" in goals("--measure", "quick").stdout
 
 
-def test_goals_exits_2_for_missing_input_paths(chainsim: Chainsim) -> None:
-    assert chainsim("goals", "--journals", "nowhere").returncode == 2
-    assert chainsim("goals", "--bugs", "nowhere.json").returncode == 2
+def test_goals_exits_2_for_missing_input_paths(goals: Chainsim) -> None:
+    assert goals("--journals", "nowhere").returncode == 2
+    assert goals("--bugs", "nowhere.json").returncode == 2
 
 
 def test_exhaustive_measurement_searches_one_and_two_views_of_four_validators(

@@ -1,12 +1,14 @@
 """Tests that each goal is rated as reached, short, partly measured or missing."""
 
 import json
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from tests.mutants import MUTANTS
+from tests.unit.cli.conftest import Chainsim
 from tools.campaigns.search import Hunt
 from tools.campaigns.table import BugTable, Row, row_of
 from tools.goals import command
@@ -20,6 +22,7 @@ from tools.goals.rating import (
     read_journals,
     read_table,
 )
+from tools.program import run_program
 
 SAFETY, MEDIAN, LIVENESS, QUICK, FULL, CLEAN, SPEED, TWINS, TWICE = list(GOALS)[:9]
 SHRINK, EXHAUST, STATES, ACCEPTS, REJECTS, FORENSICS = list(GOALS)[9:]
@@ -226,11 +229,16 @@ def saved(tmp_path, monkeypatch) -> Path:
     return tmp_path / "tests/measured/goals.json"
 
 
+@pytest.fixture
+def goals(chainsim: Chainsim) -> Chainsim:
+    return partial(chainsim, main=partial(run_program, command.command))
+
+
 def test_goals_uses_saved_results_only_where_no_journal_has_one(
-    chainsim, saved, tmp_path, monkeypatch
+    goals, saved, tmp_path, monkeypatch
 ) -> None:
     def rated(*options):
-        lines = json.loads(chainsim("goals", "--json", *options).stdout)["goals"]
+        lines = json.loads(goals("--json", *options).stdout)["goals"]
         return [(line["state"], line["commit"]) for line in lines if line["got"]]
 
     journal = tmp_path / ".acceptance/harness.jsonl"
@@ -243,6 +251,6 @@ def test_goals_uses_saved_results_only_where_no_journal_has_one(
     assert rated("--save", str(saved)) == rated() == [(REACHED, "abc")]
 
 
-def test_goals_exits_2_if_the_saved_results_are_invalid(chainsim, saved) -> None:
+def test_goals_exits_2_if_the_saved_results_are_invalid(goals, saved) -> None:
     saved.write_text("{}")
-    assert chainsim("goals").returncode == 2
+    assert goals().returncode == 2

@@ -1,4 +1,4 @@
-"""Tests of ``chainsim bench --growth``: its rows, its arithmetic and its command line."""
+"""Tests of ``python -m tools.growth``: its rows, its arithmetic and its command line."""
 
 import json
 import tomllib
@@ -7,10 +7,9 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from chainsim.cli.selftest.bench import command
 from chainsim.support.exit_codes import Refused
 from scenarios.workload import WORKLOADS
-from tools.growth.command import line, misses_goal
+from tools.growth.command import command, line, misses_goal
 from tools.growth.measure import Cost, growth, run, write
 from tools.growth.parts import SCENARIO
 from tools.growth.rows import ROWS
@@ -42,7 +41,7 @@ def test_growth_ratios_exclude_fixed_costs_and_expose_quadratic_ones() -> None:
 @pytest.mark.slow
 def test_growth_benchmark_saves_a_row_at_the_given_size(tmp_path: Path) -> None:
     file = tmp_path / "growth.json"
-    done = CliRunner().invoke(command, ["--growth", "transfers=3", "--save", str(file)])
+    done = CliRunner().invoke(command, ["transfers=3", "--save", str(file)])
     (row,) = json.loads(file.read_text(encoding="utf-8"))["rows"]
     assert (row["name"], row["n"]) == ("transfers", 3)
     assert done.output.splitlines()[1].split()[:2] == ["transfers", "3"]
@@ -51,4 +50,4 @@ def test_growth_benchmark_saves_a_row_at_the_given_size(tmp_path: Path) -> None:
 @pytest.mark.parametrize(("row", "message"), [("bid", 'mean "bids"'), ("bids=1", "at least 2")])
 def test_growth_benchmark_refuses_an_unknown_row_or_size(row: str, message: str) -> None:
     with pytest.raises(Refused, match=message):
-        CliRunner().invoke(command, ["--growth", row], catch_exceptions=False)
+        CliRunner().invoke(command, [row], catch_exceptions=False)
