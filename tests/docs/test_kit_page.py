@@ -7,13 +7,20 @@ from tests.docs.pages import ROOT, blocks
 pytestmark = pytest.mark.slow
 
 GUIDE = (ROOT / "docs/guides/test-kit.md").read_text("utf-8")
+EXAMPLES = "\n\n".join(block.text for block in blocks(GUIDE) if " test_kit.py\n" in block.text)
 
 
 def test_the_tests_of_the_guide_pass_without_a_warning(pytester):
-    examples = [block.text for block in blocks(GUIDE) if " test_kit.py\n" in block.text]
-    pytester.makepyfile(test_kit="\n\n".join(examples))
+    pytester.makepyfile(test_kit=EXAMPLES)
     result = pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin")
-    result.assert_outcomes(passed=14, warnings=0)
+    result.assert_outcomes(passed=15, warnings=0)
+
+
+def test_the_example_of_a_small_quorum_fails_with_the_right_quorum(pytester):
+    pytester.makepyfile(test_kit=EXAMPLES.replace(", quorum=3", ""))
+    result = pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin", "-k", "small_quorum")
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["E *DID NOT RAISE*"])
 
 
 REFERENCE = (ROOT / "docs/reference/harness.md").read_text("utf-8")
