@@ -155,7 +155,7 @@ scenarios:
 
 fuzz:
 	@$(INSTALL) test
-	@$(PY) -m pip install --quiet "atheris >=2.3"
+	@$(PY) -m pip install --quiet "atheris >=3.1"
 	@$(PY) -m tests.fuzz $(ARGS)
 
 acceptance:

@@ -1,6 +1,6 @@
 #!/bin/sh
-# The lowest versions that setup.cfg allows, installed into .venv-floors, must run a scenario:
-#   sh requirements/floors.sh
+# The lowest versions that setup.cfg allows, installed into .venv-floors, must have wheels and
+# run a scenario:  sh requirements/floors.sh
 set -eu
 cd "$(dirname "$0")/.."
 venv=.venv-floors
@@ -23,7 +23,7 @@ direct=$(printf '%s\n' "$floors" | sed 's/[ =<].*//; s/_/-/g' | paste -s -d '|' 
 sed -n 's/^\([a-z].*\) \\$/\1/p' requirements/run.lock | grep -ivE "^($direct)==" >$venv/indirect.txt
 printf '%s\n' "$floors" >$venv/direct.txt
 "$python" -m pip --python $venv/bin/python install --quiet --disable-pip-version-check --no-input \
-    --no-compile --constraint $venv/indirect.txt -r $venv/direct.txt
+    --no-compile --only-binary :all: --constraint $venv/indirect.txt -r $venv/direct.txt
 printf '%s\n' BEGIN:VCALENDAR BEGIN:VEVENT DTSTART:20260323 RRULE:FREQ=YEARLY END:VEVENT \
     END:VCALENDAR >$venv/days.ics
 printf '%s\n' Date,Time,From,To,Amount '3 mars 2021,오전 12:00,bank-a,bank-b,Rs 5' >$venv/log.csv
