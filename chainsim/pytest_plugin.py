@@ -10,8 +10,7 @@
   test process is killed, even by SIGKILL, that hint goes to standard error.
 
 pytest loads this module at start-up, also for projects that don't use chainsim. So it imports
-chainsim lazily, and uses nothing that pytest 6.2 and pluggy 0.13 lack, such as ``pytest.StashKey``
-and hooks with ``wrapper=True``.
+chainsim lazily.
 """
 
 from __future__ import annotations
@@ -24,15 +23,12 @@ from contextlib import AbstractContextManager, nullcontext
 from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
-from weakref import WeakKeyDictionary
 
 import pytest
 
 from chainsim._packages import PACKAGES
 
 if TYPE_CHECKING:
-    from pluggy import Result
-
     from chainsim.testing import Cluster
     from chainsim.testing.false_passes.oversights import Oversight
     from chainsim.testing.trio_tests.clock import NetworkClock
@@ -41,8 +37,8 @@ if TYPE_CHECKING:
 MOST_SAVED: Final = 2
 """Number of a failed test's most recent clusters that are saved."""
 _RANGE: Final = re.compile(r"([0-9]+)(?::([0-9]+))?")
-_CLUSTERS: Final[WeakKeyDictionary[pytest.Item, list[Cluster]]] = WeakKeyDictionary()
-"""The clusters that the fixture has made for each test."""
+_CLUSTERS: Final = pytest.StashKey[list["Cluster"]]()
+"""The clusters that the fixture has made for a test."""
 
 
 class _PlainImporter:
@@ -159,21 +155,22 @@ class _FaultsOfSeeds:
     def pytest_collection_finish(self, session: pytest.Session) -> None:
         self._selected.update(map(_test_without_seed, session.items))
 
-    @pytest.hookimpl(hookwrapper=True)
-    def pytest_runtest_call(self) -> Generator[None, Result[Any]]:
-        yield
-        self._has_returned = True
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_call(self) -> Generator[None]:
+        try:
+            yield
+        finally:
+            self._has_returned = True
 
-    @pytest.hookimpl(hookwrapper=True)
-    def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Result[Any]]:
-        outcome = yield
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Any, Any]:
+        report = yield
         has_returned, self._has_returned = self._has_returned, False
         test = _test_without_seed(item)
-        if test and outcome.excinfo is None:
-            report = outcome.get_result()
-            if has_returned or (report.when == "setup" and not report.passed):
-                report.chainsim_faults = test, self._selected[test], self._running
-                self._running = {}
+        if test and (has_returned or (report.when == "setup" and not report.passed)):
+            report.chainsim_faults = test, self._selected[test], self._running
+            self._running = {}
+        return report
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_logreport(self, report: Any) -> None:
@@ -230,7 +227,7 @@ def _seeded_cluster_factory[C: Cluster](
 ) -> Callable[..., C]:
     """Gives a factory of clusters the test's seed, and keeps its clusters for the report."""
     _set_current_test(request.config, request.node.nodeid)
-    made = _CLUSTERS.setdefault(request.node, [])
+    made = request.node.stash.setdefault(_CLUSTERS, [])
 
     # A scenario keeps its own seed, unless the test is marked or overrides ``chainsim_seed``.
     has_seed = request.node.get_closest_marker("seeds") is not None or chainsim_seed != 1
@@ -244,16 +241,19 @@ def _seeded_cluster_factory[C: Cluster](
     return make
 
 
-@pytest.hookimpl(hookwrapper=True)
-def pytest_pyfunc_call(pyfuncitem: pytest.Item) -> Generator[None, Result[object]]:
+@pytest.hookimpl(wrapper=True)
+def pytest_pyfunc_call(pyfuncitem: pytest.Item) -> Generator[None, object, object]:
     """Takes the failure of a test of the kit out of the exception group of pytest-trio."""
-    outcome = yield
-    if outcome.excinfo is None or pyfuncitem not in _CLUSTERS:
-        return
-    if pyfuncitem.get_closest_marker("trio") and hasattr(outcome, "force_exception"):
-        from chainsim.testing.errors import unwrap_exception_group
+    if _CLUSTERS not in pyfuncitem.stash or not pyfuncitem.get_closest_marker("trio"):
+        return (yield)
+    from chainsim.testing.errors import unwrap_exception_group
 
-        outcome.force_exception(unwrap_exception_group(outcome.excinfo[1]))
+    __tracebackhide__ = True
+    try:
+        return (yield)
+    except BaseExceptionGroup as group:
+        failure = unwrap_exception_group(group)
+    raise failure  # outside the handler, so that the group doesn't become its context
 
 
 @pytest.hookimpl(trylast=True)
@@ -273,17 +273,14 @@ def pytest_runtest_call(item: pytest.Item) -> None:
             pytest.fail("\n".join(dict.fromkeys(map(str, oversights))), pytrace=False)
 
 
-@pytest.hookimpl(hookwrapper=True)
+@pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
-) -> Generator[None, Result[pytest.TestReport]]:
+) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     """Saves a failed test's clusters in ``runs/``, once even if several phases fail."""
-    outcome = yield
-    if outcome.excinfo is not None:  # another plugin has failed
-        return
-    report = outcome.get_result()
+    report = yield
     if report.failed and call.excinfo is not None:
-        made = _CLUSTERS.get(item, [])
+        made = item.stash.get(_CLUSTERS, [])
         clusters = made[-MOST_SAVED:]
         made.clear()
         culprit: Cluster | None = getattr(call.excinfo.value, "cluster", None)
@@ -297,15 +294,16 @@ def pytest_runtest_makereport(
             report.sections.extend(
                 ("chainsim", kept_runs.kept(saved_cluster)) for saved_cluster in saved
             )
+    return report
 
 
-@pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, Result[object]]:
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
     """Registers the running test with the crash recorder. It stays registered if pytest aborts."""
     _set_current_test(item.config, item.nodeid)
-    outcome = yield
-    if outcome.excinfo is None:
-        _set_current_test(item.config, "")
+    result = yield
+    _set_current_test(item.config, "")
+    return result
 
 
 def _set_current_test(config: pytest.Config, test: str) -> None:

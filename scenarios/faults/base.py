@@ -285,8 +285,7 @@ class NodeFault(Fault, frozen=True, kw_only=True):
 
 
 Ends = str | tuple[str, ...]
-"""One selector or several. Without the pattern of ``Selector``: msgspec 0.22 crashes when two
-fields share a union of constrained strings."""
+"""One selector or message type, or several. The loader checks them against the scenario."""
 
 
 class LineFault(Fault, frozen=True, kw_only=True):

@@ -34,36 +34,29 @@ if TYPE_CHECKING:
 
 LEVELS = ("off", "milestones", "messages")
 
-OPTION_GROUPS = {
-    "Test throughput and latency": ["--rate", "--duration", "--stage"],
-    "Change the scenario": [
-        "--validators",
-        "--fault",
-        "--protocol",
-        "--set",
-        "--seed",
-        "--seeds",
-        "--exec",
-    ],
-    "Choose the output": ["--verbose", "--json", "--junit", "--out", "--trace", "--help"],
-    "Choose how it runs": ["--live", "--speed", "--spec", "--real", "--skip-faults"],
-    "Compare settings": ["--vary", "--rank", "--screen", "--csv", "--chart", "--jobs"],
-    "Find capacity": ["--limit", "--burst", "--time"],
-}
-"""The options of each purpose, in the order of ``--help``."""
-
 FIRST_STEPS = """Without a scenario, this is the small market "sandbox". Also try:
   {chainsim} run --validators 10 --fault "crash node=primary at=5s for=10s"
   {chainsim} run --rate 200/s --duration 20s
   {chainsim} run programme --live    (a state's tokenised debt, gold and wheat)
   {chainsim} run quick    (`list` shows all shipped scenarios)"""
 
-# The decorator option_panel would be simpler, but needs rich-click 1.9.
-_PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROUPS.items()]
-
 
 @click.command("run")
-@click.rich_config({"option_groups": {"*": _PANELS}})
+@click.option_panel("Test throughput and latency", options=["--rate", "--duration", "--stage"])
+@click.option_panel(
+    "Change the scenario",
+    options=["--validators", "--fault", "--protocol", "--set", "--seed", "--seeds", "--exec"],
+)
+@click.option_panel(
+    "Choose the output", options=["--verbose", "--json", "--junit", "--out", "--trace", "--help"]
+)
+@click.option_panel(
+    "Choose how it runs", options=["--live", "--speed", "--spec", "--real", "--skip-faults"]
+)
+@click.option_panel(
+    "Compare settings", options=["--vary", "--rank", "--screen", "--csv", "--chart", "--jobs"]
+)
+@click.option_panel("Find capacity", options=["--limit", "--burst", "--time"])
 @click.argument("scenario", metavar="[NAME|FILE]...", nargs=-1, shell_complete=complete)
 @click.option(
     "--rate",

@@ -2,7 +2,6 @@
 
 import os
 import re
-import runpy
 import subprocess
 import sys
 import textwrap
@@ -313,21 +312,6 @@ def test_importing_the_plugin_loads_none_of_the_other_packages() -> None:
     command = [sys.executable, "-c", code]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
     assert set(done.stdout.split()) == {"chainsim._packages", "chainsim.pytest_plugin"}
-
-
-def test_plugin_loads_with_the_interface_of_pytest_6_and_pluggy_1_0(monkeypatch) -> None:
-    """An error here would stop pytest in every project that shares chainsim's environment."""
-    current = pytest.hookimpl
-
-    def hookimpl(*, hookwrapper=False, optionalhook=False, tryfirst=False, trylast=False):
-        return current(
-            hookwrapper=hookwrapper, optionalhook=optionalhook, tryfirst=tryfirst, trylast=trylast
-        )
-
-    monkeypatch.setattr(pytest, "hookimpl", hookimpl)
-    monkeypatch.delattr(pytest, "StashKey")
-    plugin = runpy.run_path(str(ROOT / "chainsim" / "pytest_plugin.py"))
-    assert plugin["pytest_runtest_protocol"].pytest_impl["hookwrapper"]
 
 
 BLIP = """
