@@ -73,7 +73,9 @@ class Attack:
 
     def call(self, name: str, /, **arguments: object) -> Pending:
         """A call such as "escrow.fund" for ``on_propose`` to return, with arguments of the types
-        that the contract declares. Its sender is the party that runs this validator."""
+        that the contract declares. Its sender is the party that runs this validator. The call is
+        left out of a block while it would push an open request of that party's own client out of
+        the ledger's ``request_window``."""
         return own_call(self._behaviour.own_ledger().genesis, self.id, name, arguments)
 
     def contract(self, name: str) -> Any:

@@ -1,4 +1,4 @@
-"""Runs the test of the guide to contracts, and measures its table of remedies again."""
+"""Tests the escrow of the guide to contracts, and measures its table of remedies again."""
 
 import re
 
@@ -21,9 +21,23 @@ REMEDIES = {
         f"faults[0].behaviour={EXAMPLE}:Postpone",
     ),
 }
+CALLS_IN_THE_KIT = """
+import pytest
+import trio
 
 
-def test_the_test_of_the_guide_passes_and_its_flow_keeps_the_invariant(pytester, monkeypatch):
+@pytest.mark.trio
+async def test_only_the_buyer_ends_a_deal(network):
+    async with network(scenario="escrow.toml") as net:
+        alice, bob = net.party("alice"), net.party("bob")
+        await trio.sleep(6)  # simulated seconds
+        assert (await bob.call("escrow.confirm", name="lamp")).code == "E_CONTRACT"
+        await trio.sleep(5)
+        assert (await alice.call("escrow.take_back", name="lamp")).ok
+"""
+
+
+def test_a_party_calls_the_escrow_and_its_flow_keeps_the_invariant(pytester, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     save_files(GUIDE, pytester.path)
     busy = """
@@ -32,7 +46,7 @@ def test_the_test_of_the_guide_passes_and_its_flow_keeps_the_invariant(pytester,
         def test_busy():
             assert chainsim.run("busy.toml").exit_code == 0
     """
-    pytester.makepyfile(test_busy=busy)
+    pytester.makepyfile(test_busy=busy, test_escrow=CALLS_IN_THE_KIT)
     # In this process, pytester would unload the contracts' modules that the tests import first.
     result = pytester.runpytest_subprocess("-p", "chainsim.pytest_plugin")
     result.assert_outcomes(passed=2, warnings=0)
