@@ -57,8 +57,6 @@ from consensus.types import Committee, NodeId, Sequence, View
 from scenarios.derived_facts import LONG_RUN_US
 from scenarios.schema import Scenario
 
-MIN_AXIS_US: Final = 30_000_000
-"""The shortest span of the time axis."""
 WINDOWS_US: Final = (5_000_000, 10_000_000, 20_000_000)
 """The widths of the lanes' time window. The smallest that holds the whole run so far is used, and
 after that the largest."""
@@ -295,16 +293,6 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             (span_us for span_us in WINDOWS_US if span_us > self.now_us), WINDOWS_US[-1]
         )
         return max(troubled_us, min(window_us, self.info.duration_us))
-
-    @cached_property
-    def axis_us(self) -> int:
-        """The end of the time axis, which covers the run so far and all planned faults. The axis
-        grows by doubling, so that its marks don't move with every frame."""
-        planned_us = [fault.until_us or fault.from_us or 0 for fault in self.info.faults]
-        end_us = MIN_AXIS_US
-        while end_us <= max([self.now_us, *planned_us]):
-            end_us *= 2
-        return min(end_us, self.info.duration_us)
 
     def fork_account(self, name: Name = str) -> ForkAccount:
         """Describes the fork in words. ``name`` maps a validator's id to the text to show."""

@@ -30,8 +30,6 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
     """Whether a chunk runs its last seed first. The result must not depend on this."""
     further: tuple[str, ...] = ()
     """Optional checks to enable, from ``chainsim.checks.suite.ON_REQUEST``."""
-    had_fail_late: bool = False
-    """Only identifies the journal of a sweep that began with ``--fail-late``, up to 0.18.0."""
     goal: Goal | None = None
     """The figure to make worst, in a search for the worst attack."""
     max_events: int | None = None

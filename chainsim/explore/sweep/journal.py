@@ -65,7 +65,8 @@ def job_digest(job: Job) -> str:
     """A digest of everything that influences the result of a seed, apart from the version."""
     # A search that learns from its results depends on the seed at which it began.
     origin = job.origin if job.goal or STRATEGIES[job.strategy].feedback else None
-    options = (job.stop_on_failure, job.mutant, job.digests, job.further, job.had_fail_late)
+    # The last place was that of a removed option. It stays so that existing journals still match.
+    options = (job.stop_on_failure, job.mutant, job.digests, job.further, False)
     parts = (base_text(job.base), job.strategy, job.model, job.goal, origin, *options)
     return sha256(msgspec.json.encode(parts)).hexdigest()
 
@@ -243,9 +244,8 @@ class Line(msgspec.Struct, frozen=True):
 
 def resumable_job(runs: Path, job: Job) -> Job:
     """Return the form of ``job`` that has a journal to resume: itself, or else the job without
-    its optional checks, or with an option of earlier releases."""
-    forms = [job, replace(job, further=())]
-    forms += [replace(form, had_fail_late=True) for form in forms]
+    its optional checks."""
+    forms = (job, replace(job, further=()))
     begun = (form for form in forms if (folder_of(runs, form) / NAME).exists())
     return next(begun, job)
 

@@ -41,7 +41,6 @@ class Instrument:
             terms.pricing == "uniform", terms.bids == "coupon", preset.non_competitive
         )
         self.DENOMINATION: Final = preset.denomination
-        self.BACKING: Final = preset.backing
         self.AUCTION: Final = None if preset.backing == "metal" else rules
         """The default auction format; None if the instrument isn't auctioned."""
 

@@ -9,9 +9,7 @@ from chainsim.api.exploring import explore
 from chainsim.api.findings import Observer, Saver
 from chainsim.api.sweep_plan import Plan
 from chainsim.checks.base import CheckResult, Finding
-from chainsim.explore.generate.model import FaultModel
-from chainsim.explore.sweep import chunks, journal, outcome, strategies
-from chainsim.explore.sweep.job import Job
+from chainsim.explore.sweep import chunks, outcome, strategies
 from chainsim.explore.sweep.journal import Journal
 from chainsim.explore.sweep.outcome import Found, Outcome
 from chainsim.explore.sweep.pools import InProcessExecutor
@@ -96,14 +94,6 @@ def test_a_missed_expect_within_deadline_fails_and_stops_a_sweep(scripted, tmp_p
     done = swept(tmp_path, 4, stop_on_failure=True)
     assert (done.exit_code, done.failures, done.groups[0].seed) == (4, 1, 0)
     assert set(done.late_seeds) == {0}
-
-
-def test_a_sweep_that_began_with_the_former_option_fail_late_is_resumed(tmp_path):
-    job = Job(base=quick_base(), strategy="swarm", model=FaultModel())
-    earlier = Job(base=job.base, strategy="swarm", model=job.model, had_fail_late=True)
-    journal.folder_of(tmp_path, earlier).mkdir()
-    (journal.folder_of(tmp_path, earlier) / journal.NAME).touch()
-    assert journal.resumable_job(tmp_path, job) == earlier
 
 
 def test_a_missed_expect_within_deadline_does_not_hide_a_later_liveness_finding():

@@ -56,11 +56,7 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     doubled: Period | None = None
     """The part of the longest outage in which validators only waited out a view-change time-out,
     which had grown by doubling after each failed attempt."""
-    doubled_elsewhere: Period | None = None
-    """The longest wait for a doubled time-out in any other outage."""
     leader_changes: int = 0
-    leader_calls: int = 0
-    """The number of attempted leader changes, including those that never completed."""
     is_only_failover: bool = False
     """Whether every outage was just a leader change that installed a different leader."""
     is_over: bool = True
@@ -150,7 +146,6 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     longest = max(with_longest, key=lambda outage: outage.length_us, default=None)
     longest_us = longest.length_us if longest else 0
     restored = longest.restored_by if longest and longest.is_over else None
-    other_waits = [each.doubled for each in with_longest if each.doubled and each is not longest]
     # Count the outages that lasted until closing time without the business day having opened.
     last_periods = (outage.periods[-1] for outage in outages)
     unopened_days = sum(
@@ -180,9 +175,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         after_fault_us=longest.until_us - restored.at_us if longest and restored else None,
         restored_by=restored.kind if restored else "repair",
         doubled=longest.doubled if longest else None,
-        doubled_elsewhere=max(other_waits, key=lambda part: part.length_us, default=None),
         leader_changes=summary.view_changes,
-        leader_calls=summary.view_changes_attempted,
         is_only_failover=is_over
         and {outage.origin.state for outage in outages} == {"changing-leader"}
         and summary.view_changes - leader_kept >= len(outages),
