@@ -1,53 +1,46 @@
-"""Handles for the requests that a test sends for a simulated party, such as a bank.
+"""The handles that a test gets when it sends a request for a simulated party, such as a bank.
 
-A request is one transaction, or a *verb*: an action such as ``pay``, which sends all the
-transactions that it needs. Its handle looks the result up in the simulation (``Stepper``), and
-gives it as the same ``Result`` that a party on a real network would get.
+A request takes simulated time, so its result is not known at once. The test keeps the handle, a
+``Pending``, and later asks it whether the request is ``done``, and for its ``result``.
+
+A request is either one transaction (``PendingTransaction``) or a *verb* (``PendingVerb``): an
+action such as ``pay``, which sends all the transactions that it needs. A ``Stepper`` runs the
+simulation for the test, and knows what has become of each request.
 """
 
 from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.results import Outcome, outcome_of
-from chainsim.processes.deployed import outcomes
-from chainsim.processes.deployed.intents import Intent, Result, is_conflict
+from chainsim.processes.deployed.intents import Result
 from chainsim.results.history.request_log import Ticket
-from chainsim.runs.live_business.live_verbs import SentVerb
-from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.hints import GivesHints
-from chainsim.support.text.receipts import Refusals
-from chainsim.support.text.verbs import remark, shortfall, stop_reason
 from chainsim.testing.false_passes.refusals import UnreadRefusals
+from chainsim.testing.parties.results import (
+    intent_of,
+    transaction_result,
+    verb_result,
+    with_readable_detail,
+)
 from chainsim.testing.stepping.stepper import Stepper
 from chainsim.trace import records
-from nodes.ledger.store.kinds import REFERENCE
-from nodes.ledger.transactions import decode
-from nodes.ledger.values.receipts import Receipt
 from scenarios.values.client_ids import party_of
 from scenarios.verbs.spec import CATCH_UP_US
 from scenarios.workload import Submission
 
 
-def readable(stepper: Stepper, result: Result, sent: Submission) -> Result:
-    """Rewords the detail of a refusal with formatted amounts and the scenario's parties and
-    roles."""
-    if result.ok or not result.code or not result.detail:
-        return result
-    added = (step for verb in stepper.recording.sent for step in verb.submissions)
-    refusals = Refusals(stepper.simulation.scenario, (*stepper.simulation.plan, *added))
-    return replace(result, detail=refusals.readable(result.detail, sent))
-
-
 class Pending(GivesHints):
-    """A handle on a transaction or verb that was sent. It looks its result up on each access, so it
-    stays valid if the simulation is rewound and executed again."""
+    """A handle on a transaction or verb that was sent. It is true once the request has succeeded.
+
+    It stores no result, but looks it up on each access. So it stays valid if the test rewinds the
+    simulation and runs it again.
+    """
 
     def __init__(self, stepper: Stepper, text: str, due_us: int) -> None:
         self._stepper: Final = stepper
         self._text: Final = text
         self.due_us: Final = due_us
-        """The earliest time at which its last transaction is sent."""
+        """The earliest time at which the request's last transaction is sent."""
 
     def __str__(self) -> str:
         return self._text
@@ -76,8 +69,8 @@ class Pending(GivesHints):
 
 
 class SeveralPending(tuple[Pending, ...]):
-    """The handles of one call of ``Cluster.submit``. A plain tuple would be true at once, so that
-    ``assert c.submit("a", "b")`` could never fail."""
+    """The handles of one call of ``Cluster.submit``; true only if all requests have succeeded. A
+    plain tuple is true whenever it has items, so ``assert c.submit("a", "b")`` could never fail."""
 
     __slots__ = ()
 
@@ -85,39 +78,13 @@ class SeveralPending(tuple[Pending, ...]):
         return all(self)
 
 
-def _intent(stepper: Stepper, operation: bytes, relative: tuple[str, ...] = ()) -> Intent:
-    """Builds an ``Intent``: the record that a party on a real network keeps of a request. The
-    ``outcomes`` module, which is shared with real parties, needs one to build a ``Result``."""
-    transaction = decode(operation)  # a test may submit a malformed ``Order`` on purpose
-    reference = "" if transaction is None else transaction.reference or ""
-    chain = stepper.simulation.genesis.hash.hex()
-    return Intent(0, chain, operation, reference, on_ledger=True, relative=relative)
-
-
-def _result(stepper: Stepper, intent: Intent, answer: records.Final | Result) -> Result:
-    """Converts a client's answer to a ``Result`` with the transaction's type and reference."""
-    result = answer if isinstance(answer, Result) else _result_from_record(stepper, intent, answer)
-    return outcomes.named(replace(result, reference=intent.reference), decode(intent.operation))
-
-
-def _result_from_record(stepper: Stepper, intent: Intent, final: records.Final) -> Result:
-    """Converts the trace record of a reply that a client accepted to a ``Result``."""
-    outcome = outcome_of(final.result)
-    if outcome is None:  # only Byzantine validators send such a reply
-        return Result(number=final.number, detail="the reply is unreadable")
-    result = outcomes.final_result(intent, final.number, outcome)
-    # A reference is an idempotency key. If it was used before, look up that earlier transaction.
-    if is_conflict(result) and (validator := stepper.most_advanced()):
-        party = stepper.simulation.clients[final.node]
-        if first := validator.ledger.get(REFERENCE, party, intent.reference):
-            earlier = stepper.history.transaction(party, first.number)
-            result = outcomes.looked_up(intent, result, first, earlier)
-    return replace(result, latency_us=final.latency_us)
-
-
 class PendingTransaction(Pending):
-    """One transaction. It is identified by the ticket that its client gave it, and not by its
-    bytes, which two equal payments share."""
+    """The handle on one transaction.
+
+    ``ticket`` is the serial number that the party's client gave the transaction. The encoded
+    transaction (``operation``) could not identify it, since two equal payments have the same bytes.
+    ``relative`` names its fields that were given as times from now, such as "+20s".
+    """
 
     def __init__(
         self,
@@ -129,27 +96,30 @@ class PendingTransaction(Pending):
     ) -> None:
         super().__init__(stepper, text, stepper.now_us)
         self._ticket: Final = ticket
-        self._sent: Final = _intent(stepper, operation, relative)
+        self._intent: Final = intent_of(stepper, operation, relative)
 
     @property
     def done(self) -> bool:
-        return self._answer() is not None or bool(self._stepper.request(self._ticket).reason)
+        was_given_up = bool(self._stepper.request(self._ticket).reason)
+        return was_given_up or self._reply() is not None
 
     @property
     def result(self) -> Result:
         row = self._stepper.request(self._ticket)
         unanswered = Result(number=row.number or None, detail=row.reason)
-        result = _result(self._stepper, self._sent, self._answer() or unanswered)
-        sent = Submission(0, party_of(row.client), result.type, self._sent.operation)
-        return readable(self._stepper, result, sent)
+        result = transaction_result(self._stepper, self._intent, self._reply() or unanswered)
+        sent = Submission(0, party_of(row.client), result.type, self._intent.operation)
+        return with_readable_detail(self._stepper, result, sent)
 
-    def _answer(self) -> records.Final | None:
+    def _reply(self) -> records.Final | None:
+        """The trace's record of the reply that the client accepted; None if there is none yet."""
         row = self._stepper.request(self._ticket)
         return self._stepper.history.answers.get((row.client, row.number))
 
 
 class Unsent(Pending):
-    """A transaction of a batch that was not sent, because an earlier one got no result in time."""
+    """The handle on a transaction that was never sent, because an earlier transaction of the same
+    batch got no result in time."""
 
     def __init__(self, stepper: Stepper, operation: bytes) -> None:
         super().__init__(stepper, "a transaction that was not sent", stepper.now_us)
@@ -161,22 +131,28 @@ class Unsent(Pending):
 
     @property
     def result(self) -> Result:
-        return _result(self._stepper, _intent(self._stepper, self._operation), Result())
+        intent = intent_of(self._stepper, self._operation)
+        return transaction_result(self._stepper, intent, Result())
 
 
 class PendingVerb(Pending):
-    """The verb that the test sent last. Its result is that of the transaction that decided it."""
+    """The handle on a verb. Create it right after sending the verb: it refers to the last one sent.
+
+    ``refusals`` is told whether the test reads the result, because a refusal that the test never
+    reads must fail the test.
+    """
 
     def __init__(self, stepper: Stepper, refusals: UnreadRefusals) -> None:
         recording = stepper.recording
         sent = recording.sent[-1]
         due_us = sent.submissions[-1].at_us
-        # ``admit`` adds a validator, which gets ``CATCH_UP_US`` to catch up. Wait at least as long,
-        # so that the test sees the verb's own failure and not a time-out.
+        # The verb ``admit`` adds a validator, and gives it ``CATCH_UP_US`` to catch up, both before
+        # and after the vote. The test must wait as long, or it would time out before the verb ends.
         if sent.verb.spec.admit:
-            due_us += 2 * CATCH_UP_US  # before the vote, and after it
+            due_us += 2 * CATCH_UP_US
         super().__init__(stepper, str(recording.verbs[-1]), due_us)
         self._index: Final = len(recording.verbs) - 1
+        """The verb's position among all verbs that the test has sent."""
         self._refusals: Final = refusals
         refusals.note_sent(self._index)
         self._ticket: Ticket | None = None
@@ -193,51 +169,8 @@ class PendingVerb(Pending):
         sent = self._stepper.recording.sent[self._index]
         if sent.outcome is not None:
             return self._refusals.watched(self._index, verb_result(self._stepper, sent))
+        # The verb is still running. Describe it by its last transaction, without a code.
         number = self._stepper.request(self._ticket).number if self._ticket else None
-        intent = _intent(self._stepper, sent.original.submissions[-1].operation)
-        result = _result(self._stepper, intent, Result(number=number or None))
+        intent = intent_of(self._stepper, sent.original.submissions[-1].operation)
+        result = transaction_result(self._stepper, intent, Result(number=number or None))
         return replace(result, reference=sent.verb.spec.reference or "")
-
-
-def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
-    """The result of a verb that has an outcome."""
-    # A repeated verb is not executed again, so its outcome is that of the original.
-    original = sent.original
-    outcome, run = original.outcome, original.run
-    assert outcome is not None
-    assert run is not None
-    step, units = run.steps[outcome.position], scenario_units(stepper.simulation.scenario)
-    intent = _intent(stepper, step.operation or step.plan.operation)
-    if (run.stop or run.seat) and not outcome.ok:
-        # The verb gave up, or could not change the validator set.
-        reason = stop_reason(outcome, run.verb, step.plan)
-        result = Result(code=outcome.code, detail=reason)
-        if not run.verb.first:
-            result = _result(stepper, intent, result)
-    elif outcome.position in run.skipped:  # The verb had nothing to send.
-        result = _result(stepper, intent, Result(code=outcome.code))
-    elif isinstance(step.answer, records.Refused):
-        # The client gave the request up without a result from the ledger.
-        lost = Result(number=step.answer.number or None, detail=step.answer.reason)
-        result = _result(stepper, intent, lost)
-    else:
-        result = _result(stepper, intent, step.answer or _result_from_block(intent, step.receipt))
-        if result.ok and not outcome.ok:
-            # The transaction succeeded, but the verb did not achieve all that it asked for.
-            detail = shortfall(outcome, run.verb, units) or "nothing was delivered"
-            result = replace(result, code=outcome.code or None, detail=detail)
-        else:
-            result = readable(stepper, result, step.plan)
-    return replace(
-        result,
-        detail="; ".join(filter(None, (result.detail, remark(outcome, run.verb, units)))),
-        reference=sent.verb.spec.reference or "",
-        repeated=result.repeated or sent is not original,
-    )
-
-
-def _result_from_block(intent: Intent, receipt: Receipt | None) -> Result:
-    """The result of a transaction that is in a block, though its client has no reply yet."""
-    assert receipt is not None
-    reply = Outcome(receipt.code, receipt.height, receipt.index, receipt.detail)
-    return outcomes.final_result(intent, receipt.number, reply)
