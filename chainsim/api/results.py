@@ -21,7 +21,7 @@ from chainsim.studies.planning.medians import (
     median_contract_figure,
     median_figure,
 )
-from chainsim.studies.planning.money import PHRASES
+from chainsim.studies.planning.money import HARM_PHRASES
 from chainsim.studies.planning.variation import (
     Point,
     RunRow,
@@ -89,7 +89,9 @@ class Variation(Outcome):
             self.verdict += f"; {screened} more are only screened"
         # Count the runs with each harm to payments, as in "money settled late in 3".
         harms = Counter(harm for row in rows for harm in row.money.harms)
-        self.verdict += "".join(f"; {PHRASES[harm]} in {count}" for harm, count in harms.items())
+        self.verdict += "".join(
+            f"; {HARM_PHRASES[harm]} in {count}" for harm, count in harms.items()
+        )
         if ranking:
             self.verdict += f"; the worst by {ranking.figure} is {rows[0].title}"
         self.failures = tuple(f"{row.title}: {line}" for row in rows for line in row.failures)

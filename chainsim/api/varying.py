@@ -10,7 +10,7 @@ from typing import Final
 
 from chainsim.checks.contract_figure import ContractFigure
 from chainsim.results.values.money.totals import COLUMNS
-from chainsim.studies.planning.money import HARM
+from chainsim.studies.planning.money import FAILED_AND_LATE
 from chainsim.studies.planning.variation import RunRow, contract_figure_names, limited_figures
 from chainsim.studies.stress.ranking import Ranking
 from scenarios.syntax.overrides import parse_setting
@@ -83,7 +83,7 @@ def rank_cells(
         }
         added_cells.append(cells_of_row)
         if ranking.is_money:
-            for name in HARM:
+            for name in FAILED_AND_LATE:
                 cells_of_row[f"rank_{name}"] = row.money.amount(asset, name)
         if ranking.asks_screening:
             cells_of_row["screening"] = "screened" if row.is_screened else "confirmed"

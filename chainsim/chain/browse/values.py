@@ -341,7 +341,8 @@ class ContractRow(msgspec.Struct, frozen=True):
 
 
 class ContractHold(msgspec.Struct, frozen=True):
-    """What is left of an amount that a contract has reserved in its owner's account."""
+    """Cash or securities that a contract has reserved in a party's account, so that the party can't
+    spend them. ``amount`` is the part that the contract has not yet paid out or released."""
 
     number: int
     account: str
@@ -349,7 +350,8 @@ class ContractHold(msgspec.Struct, frozen=True):
 
 
 class ContractDebt(msgspec.Struct, frozen=True, kw_only=True):
-    """What one party still owes another, by a block time or by the end of a business day."""
+    """A debt that a contract has recorded. ``amount`` is the part that is still unpaid. It is due
+    at the block time ``due_us``, or else by the end of the business day ``due_date``."""
 
     number: int
     debtor: str

@@ -158,7 +158,8 @@ class Books:
         """The freezes of a whole account, keyed (account, ""), or of all of a party's accounts,
         keyed ("", party). Each has the (authority, reference) of its orders."""
         self.holds: Final = defaultdict[tuple[str, str], dict[int, HeldAmount]](dict)
-        """What contracts have reserved, by (account, asset) and the number of the hold."""
+        """The *holds*: amounts that contracts have reserved, and that their owners can't spend. The
+        outer key is (account, asset), and the inner key is the hold's number."""
         self.trades: Final[dict[str, Trade]] = {}
         self.trades_from: Final = defaultdict[str, dict[str, Trade]](dict)
         """The live trades by the source account of either leg."""

@@ -26,7 +26,7 @@ from chainsim.cli.write_and_run.variation_table import (
 from chainsim.report.terminal import layout
 from chainsim.report.wording.network.steady_load import load_limit_of
 from chainsim.studies.planning.medians import group_by_point
-from chainsim.studies.planning.money import PHRASES
+from chainsim.studies.planning.money import HARM_PHRASES
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.support.text.quantities import plural
 from scenarios.loading.stage1_read.by_hand import RATE
@@ -80,7 +80,7 @@ def _show_outcome_notes(rows: Sequence[RunRow]) -> None:
     console = output.console()
     for harm, verdict in HARMS.items():
         if verdict in map(verdict_of, rows):
-            console.print(f"{verdict}: no violation, but {PHRASES[harm]}", style="yellow")
+            console.print(f"{verdict}: no violation, but {HARM_PHRASES[harm]}", style="yellow")
     if any(row.verdict == "unmet" for row in rows):
         console.print("unmet: no violation, but an expectation of the scenario failed", style="dim")
     if forks := sum(bool(row.money.story and row.money.story.fork) for row in rows):

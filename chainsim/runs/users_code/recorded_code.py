@@ -57,7 +57,8 @@ def compare_code(scenario: Scenario, recorded: Mapping[str, str]) -> tuple[Compa
 
 
 def code_state(recorded: str | None, now: str) -> CodeState:
-    """How a class whose fingerprint is ``now`` relates to its ``recorded`` one, if there is one."""
+    """Tells whether a class has changed, from the fingerprint that the run ``recorded`` (None if it
+    recorded none) and its fingerprint ``now`` (empty if it can't be imported)."""
     if not now:
         return "missing"
     if not recorded or UNKNOWN in (recorded, now):

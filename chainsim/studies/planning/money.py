@@ -1,10 +1,17 @@
-"""What became of the money in one run of ``run --vary`` or of a stress test, as compact totals.
+"""The totals that a study keeps of each run's money: how much settled on time, late or never.
 
-A *settlement* is a planned movement of value, which may be on time, late, failed or still open. A
-run with faults is compared with its *baseline*, the same run without them. The difference is the
-faults' *impact*, and their *hold-up* is the most value that waits at one moment because of them. A
-*screened* run is a quick estimate, which simulates the market without consensus. A run's *closing
-line* is the verdict at the end of its printed summary.
+A study (``run --vary`` or a stress test) makes many runs, too many to keep their settlements. So
+``money_totals`` reduces each run to one ``Money``, the source of the study's tables and charts.
+
+- A *settlement* is a planned movement of value. It is on time, late, failed or still open.
+- The *baseline* is the same run without faults.
+- The faults' *impact* is the value that failed or was late only because of them.
+- Their *hold-up* is the largest value that, at one moment, had settled in the baseline but not yet
+  in this run. Value can be held up and still meet its deadline.
+- An *overrun* is value that the faults delayed until after the market's daily close.
+
+Amounts are integers in minor units, such as cents. They are added up in the scenario's *home
+currency*, except that an asset without an exchange rate to it gets figures of its own.
 """
 
 from collections.abc import Iterable
@@ -41,13 +48,9 @@ from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import Scale, scale_of, spoken
 
 Harm = Literal["failed", "late", "owed overnight", "changed", "open", "after hours"]
-"""The ways in which money comes to harm, the worst first; ``PHRASES`` describes each."""
+"""The kinds of problem that a run can have with money, the worst first."""
 
-ScreeningPath = Literal["fast", "ordinary", "fallback"]
-"""The code that screened a run. ``fast`` takes a shortcut for simple payments, and ``ordinary``
-doesn't. ``fallback`` is ``ordinary``, chosen because the shortcut got the baseline wrong."""
-
-PHRASES: Final[dict[Harm, str]] = {
+HARM_PHRASES: Final[dict[Harm, str]] = {
     "failed": "money failed to settle",
     "late": "money settled late",
     "owed overnight": "credit was not repaid on its day",
@@ -56,8 +59,16 @@ PHRASES: Final[dict[Harm, str]] = {
     "after hours": "money settled in an extension of the day",
 }
 
-HARM: Final = ("value_failed", "value_late")
+FAILED_AND_LATE: Final = ("value_failed", "value_late")
 """The names of the two figures whose sum is the figure ``value_failed_or_late``."""
+
+ScreeningPath = Literal["fast", "ordinary", "fallback"]
+"""How a stress test *screened* an outage, that is, estimated its effect without running consensus.
+
+- ``fast``: with a shortcut that is meant for markets of simple payments.
+- ``ordinary``: without the shortcut.
+- ``fallback``: without the shortcut, because it had failed to reproduce the baseline.
+"""
 
 _HARMS: Final[dict[Concern, Harm]] = {
     "unpaid": "failed",
@@ -68,48 +79,50 @@ _HARMS: Final[dict[Concern, Harm]] = {
     "open": "open",
     "extended": "after hours",
 }
-"""Maps each problem with money that a run's summary can report (a ``Concern``) to its harm."""
+"""The harm for each ``Concern`` (a warning in a run's verdict) that is about money."""
 
 
 class Money(msgspec.Struct, frozen=True, kw_only=True):
-    """The totals of a run's settlements. A study keeps many runs, so the details are left out."""
+    """The totals of one run's settlements. A stress test stores them in its journal."""
 
     harms: tuple[Harm, ...] = ()
-    """The harms that the run's closing line would name, the worst first."""
+    """The run's problems with money, the worst first."""
     text: str = ""
-    """The closing line's phrases on those harms."""
+    """Those problems in words, as the last line of the run's summary would give them."""
     totals: tuple[Line, ...] = ()
+    """For each asset: the value that was due, and its parts that were on time, late and so on."""
     units: dict[str, str] = {}
-    """For each series in the totals: the currency of its face value, or a commodity's unit."""
+    """For each security in ``totals``: the currency of its face value, or a commodity's unit."""
     decimals: dict[str, int] = {}
     """The decimal places of the chain's tokens."""
     impacts: tuple[Impact, ...] = ()
-    """What the faults cost; empty unless ``expect.beside`` asked for a run of the baseline."""
+    """The faults' impact in each asset; empty if the baseline was not run (``expect.beside``)."""
     queue_overflow: int | msgspec.UnsetType = msgspec.UNSET
     """The number of payments and trades that the ledger refused because its queue was full."""
     story: StoredStory | msgspec.UnsetType = msgspec.UNSET
     """An account of the run's faults and their effects, for a stress test's report; not in JSON."""
     total_harm: tuple[TotalHarm, ...] = ()
-    """The run's harm from any cause, the home currency first."""
+    """The value that failed or was late, whatever the cause; the home currency comes first."""
     baseline_harm: tuple[TotalHarm, ...] = ()
-    """The baseline's harm from any cause; empty if that is unknown."""
+    """The value that failed or was late in the baseline; empty if that is unknown."""
     hold_ups: tuple[HoldUp, ...] = ()
     """The hold-up in each asset, the home currency first; empty if that is unknown."""
     has_queue: bool = False
     """Whether the plan has payments or trades that wait in the queue if cash is short."""
     overruns: tuple[Overrun, ...] = ()
-    """The value that the faults delayed until after the market's daily close."""
+    """The overrun in each asset that has one."""
     screening_path: ScreeningPath | msgspec.UnsetType = msgspec.UNSET
-    """Set in the estimate of a screened run."""
+    """Set only if these totals are an estimate, and not the result of a full run."""
     baseline_queued: tuple[Queued, ...] = ()
-    """The value that waits for cash in the run without faults."""
+    """The value that waits in the ledger's queue for lack of cash even in the baseline."""
     unconverted: Valued | msgspec.UnsetType = msgspec.UNSET
-    """If all business was in one foreign currency: the figures in that currency, for tables and
-    charts. JSON leaves them out."""
+    """Set if all business was in one foreign currency. Tables and charts then show these figures,
+    which are in that currency, instead of those in the home currency. JSON leaves them out."""
 
     @property
     def settlements(self) -> Settlements:
-        """The run's ``Settlements``, with only what is needed to format amounts and impacts."""
+        """These totals as the ``Settlements`` of a run's summary, so that a study can use the
+        summary's code to look up figures and format amounts. Its other fields are empty."""
         details = Obligations(decimals=self.decimals)
         return Settlements(
             units=self.units,
@@ -121,7 +134,7 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
         )
 
     def impact(self, asset: str) -> Impact:
-        """What the faults cost in one asset."""
+        """The faults' impact in one asset."""
         return self.settlements.impact(asset)
 
     @property
@@ -130,11 +143,12 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
         return valued_assets(self.settlements)
 
     def figure(self, name: str, asset: str = "") -> Measured | None:
-        """A figure of money, by default in the home currency; None if it is unknown."""
+        """The figure ``name``, such as ``value_late``, by default in the home currency; None if it
+        is unknown."""
         return money_figure(name, self.settlements, asset)
 
     def amount(self, asset: str, name: str) -> int | None:
-        """The value of a figure of money; None if it is unknown."""
+        """The figure ``name`` as a plain number; None if it is unknown."""
         figure = self.figure(name, asset)
         return None if figure is None else figure.value
 
@@ -149,7 +163,8 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
         return 0 if hold_up is None or hold_up.is_brief else hold_up.value_held_up
 
     def settled_within(self, asset: str) -> str:
-        """The text of a table's cell that says within what time the held-up value settled."""
+        """The longest wait of the held-up value, as a table's cell: for example "2 h", "2 h, part
+        never", or "never" if none of the value settled. It is "-" if nothing was held up."""
         hold_up = self.settlements.hold_up(asset)
         if hold_up is None or not hold_up.value_held_up:
             return "-"
@@ -160,23 +175,24 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
 
     def overrun(self, asset: str) -> Overrun | None:
         """The overrun in an asset, by default the home currency; None if there is none."""
-        units = [asset] if asset else self.assets[:1]
-        return next((overrun for overrun in self.overruns if overrun.asset in units), None)
+        wanted = [asset] if asset else self.assets[:1]
+        return next((overrun for overrun in self.overruns if overrun.asset in wanted), None)
 
     def scale(self, amounts: Iterable[int], asset: str) -> Scale:
         """The common magnitude, such as millions, in which a table shows these amounts."""
         return scale_of(amounts, asset, self.units.get(asset, ""), self.decimals)
 
     def spoken(self, minor: int, asset: str) -> str:
-        """Format a rounded amount for a sentence."""
+        """Rounds and formats an amount for a sentence, such as "4.00 trillion IDR"."""
         return spoken(minor, asset, self.units.get(asset, ""), self.decimals)
 
     def part(self, column: Column, asset: str) -> Sum:
-        """The count and value of one outcome in one asset; zero if nothing was due in it."""
+        """The count and value of the settlements in ``asset`` that have one outcome (``column``),
+        such as late. Both are zero if nothing was due in that asset."""
         return next((total.part(column) for total in self.totals if total.asset == asset), Sum())
 
     def value(self, column: Column, asset: str) -> str:
-        """Format the value of one outcome in one asset."""
+        """Formats the value that ``part`` returns."""
         return wording.value(self.settlements, self.part(column, asset), asset)
 
 
@@ -186,14 +202,15 @@ def uses_ledger_queue(requests: Requests) -> bool:
 
 
 def money_totals(result: RunResult, valuation: Valuation) -> Money:
-    """The totals of a finished run."""
-    settlements, concerns = result.money, outcome_of(result).concerns
+    """Reduces a finished run to its totals. ``valuation`` converts to the home currency."""
+    settlements = result.money
+    tables = result.measures.tables
+    run_harms = [_HARMS[concern] for concern in outcome_of(result).concerns if concern in _HARMS]
     story: StoredStory | msgspec.UnsetType = msgspec.UNSET
     if (scenario := result.scenario) and scenario.faults:
         story = stored_story(summarise(scenario, result, 0), scenario)
-    table, baseline = result.measures.tables.settlements, result.measures.tables.baseline
     return Money(
-        harms=tuple(dict.fromkeys(_HARMS[concern] for concern in concerns if concern in _HARMS)),
+        harms=tuple(dict.fromkeys(run_harms)),  # two concerns may have the same harm
         text="; ".join(harms.money(result)),
         totals=settlements.totals,
         units=settlements.units,
@@ -201,11 +218,11 @@ def money_totals(result: RunResult, valuation: Valuation) -> Money:
         impacts=settlements.impacts,
         total_harm=settlements.total_harm,
         baseline_harm=settlements.baseline_harm,
-        baseline_queued=queued(baseline.settlements, valuation) if baseline else (),
+        baseline_queued=queued(tables.baseline.settlements, valuation) if tables.baseline else (),
         hold_ups=settlements.hold_ups,
         queue_overflow=settlements.queue_overflow,
         story=story,
         unconverted=settlements.unconverted,
-        overruns=overruns(table, valuation),
-        has_queue=uses_ledger_queue(result.measures.tables.requests),
+        overruns=overruns(tables.settlements, valuation),
+        has_queue=uses_ledger_queue(tables.requests),
     )

@@ -25,7 +25,11 @@ def rate_or_zero(per_hour: int) -> str:
 def staged_load_text(load: ServedLoad, moment: Callable[[int], str]) -> str:
     """Says when a load's backlog grew and cleared, and whether the network keeps up with its last
     stage. ``moment`` formats a time."""
-    lines = [_backlog_text(load, moment), _passing_limit(load), GAP.join(failure_counts(load))]
+    lines = [
+        _backlog_text(load, moment),
+        _temporary_bottleneck_text(load),
+        GAP.join(failure_counts(load)),
+    ]
     last_rate = rate_or_zero(load.stages[-1].to_per_hour)
     if load.keeps_up:
         lines.append("keeps up with the last stage")
@@ -71,8 +75,9 @@ def _backlog_text(load: ServedLoad, moment: Callable[[int], str]) -> str:
     return f"{text}; {which} {began}, and {_clearing(load, last, moment)}"
 
 
-def _passing_limit(load: ServedLoad) -> str:
-    """What limited the network while a backlog grew, if it did not fall behind for good."""
+def _temporary_bottleneck_text(load: ServedLoad) -> str:
+    """Names the bottleneck that caused a temporary backlog, and any setting that would relieve it.
+    Empty if no bottleneck is known, or if the network can't keep up with the last stage."""
     bottleneck = load.bottleneck
     if bottleneck is None or load.keeps_up is False:
         return ""

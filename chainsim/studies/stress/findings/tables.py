@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from chainsim.report.wording.variants.settings import noun
-from chainsim.studies.planning.money import HARM
+from chainsim.studies.planning.money import FAILED_AND_LATE
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.labels import Axes, labels, labels_by_point, other_settings
 from chainsim.studies.stress.findings.preamble import losses_anyway
@@ -83,11 +83,11 @@ class StressTables:
     def _names(self) -> list[str]:
         """The figures in the table of the worst runs, beginning with the one that ranks them."""
         ranking = self._ranking
-        names = [*HARM] if ranking.figure == BY_MONEY else [ranking.figure]
+        names = [*FAILED_AND_LATE] if ranking.figure == BY_MONEY else [ranking.figure]
         if not ranking.is_money:
             names.append("longest_wait")
         elif any(row.money.impacts for row in self._rows):
-            names += [*HARM, STILL_OPEN, HELD_UP, "extra_liquidity"]
+            names += [*FAILED_AND_LATE, STILL_OPEN, HELD_UP, "extra_liquidity"]
         else:
             names.append("value_unsettled")
         if ranking.figure == HELD_UP or any(row.money.has_queue for row in self._rows):
@@ -195,7 +195,7 @@ class StressTables:
     ) -> Grid:
         """A table with the first, and so worst, run of each group."""
         ranking, rows = self._ranking, [runs[0] for runs in groups]
-        shown = [*HARM] if ranking.figure == BY_MONEY else [ranking.figure]
+        shown = [*FAILED_AND_LATE] if ranking.figure == BY_MONEY else [ranking.figure]
         if ranking.is_money:
             shown.append(STILL_OPEN)
         figures = self._figures(rows, shown)

@@ -23,7 +23,7 @@ from matplotlib.ticker import FuncFormatter, NullFormatter
 
 from chainsim.report.drawing.figure_files import escape_for_matplotlib, own_settings, write
 from chainsim.results.values.measured import FORMATS
-from chainsim.studies.planning.money import HARM
+from chainsim.studies.planning.money import FAILED_AND_LATE
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.labels import DATED, Axes
 from chainsim.studies.stress.ranking import BY_MONEY, MAX_ASSETS, Ranking
@@ -53,7 +53,7 @@ def maps_of(ranking: Ranking, asset: str) -> list[HeatMap]:
     If that metric is "failed or late" value, the failed and the late value get a map each, unless
     they are zero in all runs.
     """
-    parts = HARM if ranking.figure == BY_MONEY else ()
+    parts = FAILED_AND_LATE if ranking.figure == BY_MONEY else ()
     names = [name for name in parts if any(row.money.amount(asset, name) for row in ranking.rows)]
     return [HeatMap(ranking, asset, name) for name in names or [ranking.figure]]
 

@@ -33,7 +33,8 @@ class ContractRows:
         self._debts: Final[dict[int, tuple[records.Owed, Digest]]] = {}
         """By number: what is left of each open debt, and the request that opened it."""
         self.own_legs: Final[list[Leg]] = []
-        """What parties paid or sold to themselves. It changes no owner, so it gets no row."""
+        """The transfers that contracts made between two accounts of the same party. They change
+        balances, but settle nothing between parties, so the table has no row for them."""
 
     def open_debts(self) -> Iterator[Movement]:
         """Yield a row for what is left of each open debt."""
