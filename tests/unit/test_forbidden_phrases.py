@@ -26,7 +26,6 @@ EXCEPTIONS = {
     ("test_step_roles.py", "Ann to Bob"): "it is the test's own travel data",
     ("test_timeline.py", "receive from a:"): "a is a node of the test",
     ("test_timeline.py", "receive from a':"): "a' is the twin of that node",
-    ("test_tools.py", "the wrong tools"): "the test's own module prints it",
 }
 """By test file and phrase: why an output could have the phrase, though no string has it."""
 
