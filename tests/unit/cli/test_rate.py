@@ -279,6 +279,7 @@ def test_load_of_a_search_still_meets_later_workloads_and_faults(chainsim, optio
     assert (answer["holds_up_to"], answer["load_us"]) == ("2/s", load_s * SECOND)
 
 
+@pytest.mark.slow
 def test_stage_prints_a_row_for_each_stage_and_draws_them(chainsim: Chainsim, tmp_path: Path):
     stages = ("--stage", "2s:2", "--stage", "4s:6/s", *CHEAP)
     printed = words(chainsim("run", *stages, "--chart", str(tmp_path / "ramp.svg")).stdout)
