@@ -11,6 +11,7 @@ import pytest
 
 import chainsim as api
 from chainsim.benchmark import runner
+from chainsim.explore.sweep.chunks import Chunk, run_chunk
 from chainsim.explore.sweep.journal import Header, Line
 from scenarios.loader import load
 from tests.cases import sized
@@ -108,7 +109,27 @@ def test_the_failures_in_a_released_sweep_journal_keep_their_numbers_of_events()
     assert events == [1164, 1883]
 
 
+_CHUNKS: list[tuple[tuple, Chunk]] = []
+"""The arguments of each call of ``run_chunk``, which can't be hashed, with its result."""
+
+
+@pytest.fixture
+def equal_seeds_run_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Most releases stored a sweep of the same base, so resuming them runs the same seed."""
+
+    def run_once(*arguments) -> Chunk:
+        for known, chunk in _CHUNKS:
+            if known == arguments:
+                return chunk
+        chunk = run_chunk(*arguments)
+        _CHUNKS.append((arguments, chunk))
+        return chunk
+
+    monkeypatch.setattr("chainsim.explore.sweep.runner.run_chunk", run_once)
+
+
 @pytest.mark.slow
+@pytest.mark.usefixtures("equal_seeds_run_once")
 @pytest.mark.parametrize("release", PLAIN_SWEEPS, indirect=True)
 def test_resuming_a_released_sweep_starts_again_and_says_why(chainsim, release: Path) -> None:
     (journal,) = Path(shutil.copytree(release / "sweep", "runs")).glob("*/journal.jsonl")
