@@ -39,6 +39,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.governance.weak_keys import WEAK_KEY
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import BODIES, SettingsUpdate, Transaction
+from nodes.ledger.values.records import UNKNOWN_COUNTRY
 from nodes.ledger.versions import RULES_V1
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
@@ -75,6 +76,9 @@ class ChainNow(NamedTuple):
     consensus: Callable[[], tuple[Scenario, Committee]] | None = None
     """Returns the scenario with which the chain began, and its newest committee. Only a
     SETTINGS_UPDATE needs them."""
+    country: str | None = None
+    """The country of a new party whose PARTY_REGISTER states none. None leaves the ledger's own
+    default, which is Pakistan in every market."""
 
 
 def _chain_now(folder: Folder | ChainNow) -> ChainNow:
@@ -88,7 +92,14 @@ def _chain_now(folder: Folder | ChainNow) -> ChainNow:
         folder.began_us,
         lambda name: intents().holder(name),
         lambda: (folder.scenario, folder.committee),
+        _home_country(folder.spec.genesis),
     )
+
+
+def _home_country(genesis: Genesis) -> str:
+    """The country of a market's central bank."""
+    countries = (party.country for party in genesis.parties if party.role == "sbp")
+    return next(countries, UNKNOWN_COUNTRY)
 
 
 class _NoKeys(Keys):
@@ -149,6 +160,8 @@ def order_of(folder: Folder | ChainNow, type_name: str, body: Any, reference: An
         return Order(signed.operation, signed.reference, written, (), relative)
     if type_name == "PRICE_FIX" and not (reference and chain.earlier_use(reference)):
         _refuse_misnamed_metal(genesis, str(fields.get("metal")))
+    if type_name == "PARTY_REGISTER" and chain.country:
+        fields = {"country": chain.country, **fields}
     tokens = token_decimals(genesis)
     operation = _encode(type_name, fields, genesis.rules_version, tokens, chain, warnings)
     if reference and len(operation) > MAX_OPERATION_BYTES - _REFERENCE_BYTES:

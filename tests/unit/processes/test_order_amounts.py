@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from chainsim.processes.deployed.folder import Unusable
+from chainsim.processes.deployed.deploy import deploy
+from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.intents import Order
 from chainsim.processes.deployed.orders import ChainNow, operation_of, order_of, read_orders
 from consensus.encoding import digest_of
@@ -192,6 +193,19 @@ async def test_call_that_an_earlier_release_left_pending_can_be_repeated(
 def test_country_uk_is_gb(read):
     body = f'id = "c", role = "bank", public_key = "{"ab" * 32}", country = "UK"'
     assert read("PARTY_REGISTER", body).country == "GB"
+
+
+@pytest.mark.parametrize(
+    ("setting", "stated", "country"),
+    [('country = "DE"', "", "DE"), ('country = "DE"', ', country = "PK"', "PK"), ("", "", "ZZ")],
+)
+def test_a_party_that_is_registered_without_a_country_has_that_of_the_market(
+    setting: str, stated: str, country: str, tmp_path
+) -> None:
+    deploy(load_text(market() + setting), tmp_path / "net", (), 7000)
+    body = f'id = "c", role = "investor", public_key = "{"ab" * 32}"{stated}'
+    order = order_of(Folder(tmp_path / "net/a"), "PARTY_REGISTER", body)
+    assert decode(order.operation).body.country == country
 
 
 def test_verb_converts_ounces_to_the_unit_of_its_series():
