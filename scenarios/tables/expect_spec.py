@@ -132,7 +132,8 @@ class Expect(Table, frozen=True, kw_only=True):
     """The most expected downtime, as ``chainsim seats`` computes it from ``[reliability]``. It
     fails if the yearly downtime of the initial ``validators``, or the top of its confidence
     interval, exceeds the limit. It also fails if no validator has failure times, or if only a lower
-    bound is known."""
+    bound is known. Under QBFT, the row ``degraded per year`` counts too, because a dead validator
+    stops the service at each of its turns."""
     beside: Literal["undisturbed"] | None = None
     """``undisturbed`` runs the scenario a second time, with the same seed and without its faults.
     The summary shows both and lists what the faults changed, and the ``beside_`` figures come from

@@ -104,6 +104,14 @@ def test_downtime_expectation_uses_exactly_the_figure_that_the_seats_command_rep
     assert not unmet({"expect.max_downtime_per_year": f"{below + 1}us"})
 
 
+@pytest.mark.slow
+def test_downtime_expectation_under_qbft_allows_for_every_turn_of_a_dead_leader() -> None:
+    """Each of the four cities is down for 8 h a year, in which the quorum mostly survives."""
+    qbft = {"consensus.protocol": "qbft"}
+    assert list(unmet(qbft)) == ["max_downtime_per_year"]
+    assert not unmet(qbft | {"expect.max_downtime_per_year": "33h"})
+
+
 def test_downtime_expectation_fails_if_part_of_the_downtime_is_unknown(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

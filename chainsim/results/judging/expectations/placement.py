@@ -83,7 +83,9 @@ def judge_downtime_bound(downtime: Downtime, bound_us: int) -> ExpectationLine:
     """Checks that the expected downtime per year is certainly within a bound.
 
     It also fails if the total is incomplete, if an estimate's confidence interval exceeds the
-    bound, or if the scenario lets nothing fail, so that nothing was measured.
+    bound, or if the scenario lets nothing fail, so that nothing was measured. If leaders take
+    turns, the service stops at each turn of a failed one. The total has only the first of these
+    stops, so the bound must also allow for the whole time in which they recur.
     """
     hours, quorum = downtime.hours_per_year, downtime.no_quorum
     error = quorum.error_hours
@@ -99,6 +101,9 @@ def judge_downtime_bound(downtime: Downtime, bound_us: int) -> ExpectationLine:
     largest, name = max(parts)
     if largest:
         got += f", of which {length(largest)} from {name}"
+    recurring = downtime.degraded_hours_per_year if downtime.rotating_leader else 0.0
+    if recurring:
+        got += f", and up to {length(recurring)} more in the turns of failed leaders"
     if downtime.failover_problem:
         got = f"at least {got}; the total is unknown: {downtime.failover_problem}"
     if not downtime.units:
@@ -113,7 +118,7 @@ def judge_downtime_bound(downtime: Downtime, bound_us: int) -> ExpectationLine:
     when = "; only opening hours count" if downtime.counted_hours_per_year < YEAR_HOURS else ""
     wanted, excess = f"at most {show_duration(bound_us)}", hours - bound_us / HOUR_US
     is_missed = is_known and excess > 0
-    is_met = is_known and (hours + error) * HOUR_US <= bound_us
+    is_met = is_known and (hours + error + recurring) * HOUR_US <= bound_us
     entry = next(iter(downtime.entry_nodes or ()), None)  # the longest comes first
     doubt = None
     if is_met and entry and entry.hours_per_year * HOUR_US > bound_us:
