@@ -8,6 +8,7 @@ blocked it, but didn't because of a fault. Payments that such an order rightly b
 A change helps if some figure falls and none rises. Differences of up to 1 % don't count, nor does a
 second of delay. Figures and assets are never weighed against each other: if some fall and others
 rise, that is a trade-off. Urgent payments are also compared alone, as the totals could hide them.
+Value that is late with the change, but unsettled without it, doesn't count as a rise.
 
 A settlement is *open* if the run ended before it settled or failed. The figures are then only lower
 bounds, which the ``at_least`` flags mark.

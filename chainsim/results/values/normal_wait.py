@@ -1,6 +1,7 @@
 """The longest wait for a result that counts as normal, at each time of a run.
 
-It follows from the block interval and the time-out, which a running chain can change.
+It follows from the block interval and the time-out, which a running chain can change. A wait is
+judged by the settings of its time, and one that spans a change by the laxer ones.
 """
 
 from bisect import bisect_right

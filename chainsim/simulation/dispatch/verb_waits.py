@@ -45,6 +45,9 @@ waits for an onboarding. Three further waits depend on the ledger instead of oth
 7. A step with only one attempt waits for a deferred step that brings its funds
    (``wait_for_provider``), and a purchase until its cash account can be chosen (``purchases``).
 8. A step waits for the move that opens its account, and a forced move for a freeze (``moves``).
+
+So only these wait for a move: steps on its accounts, orders against its parties, a pause, and
+strict verbs.
 """
 
 from collections.abc import Iterator

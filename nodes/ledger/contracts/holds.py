@@ -59,7 +59,8 @@ class Blocked(Refused):
     def __init__(self, code: str, detail: str, party: str) -> None:
         super().__init__(code, detail)
         self.party: Final = party
-        """The side that is in the way; empty if neither is, as in a halt."""
+        """The side that is in the way; empty if neither is, as in a halt. It is the seller for a
+        missing approval, a holding period or a limit per period."""
 
 
 class Payment(NamedTuple):

@@ -1,7 +1,8 @@
 """Finds the names in a scenario that probably misspell another of its names.
 
 Two spellings of an owner or a city count as two. A fault of one then spares the other, and a limit
-on the power of any one owner or city passes although it is broken.
+on the power of any one owner or city passes although it is broken. Names that differ in a number or
+a label are never doubted, such as dc1 and dc2, or Bank A and Bank B.
 """
 
 from collections.abc import Iterator, Mapping

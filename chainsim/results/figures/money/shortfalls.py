@@ -5,7 +5,9 @@ two ways. The ledger records a VAULT_REPORT of any size, but refuses a VAULT_ATT
 the supply of tokens. The refused attestation still tells what the vault has, so it counts here.
 
 A report takes effect here at the time when the vault counted, even if it reached the ledger late or
-never. So trades made in the meantime belong to the shortfall. An attestation counts on its arrival.
+never. So trades made in the meantime belong to the shortfall. An attestation counts on its arrival,
+less what was redeemed on its way. If redemptions overtake a report, the ledger can allow more than
+the vault has. The excess counts as missing until the next count.
 """
 
 from collections import Counter, defaultdict, deque

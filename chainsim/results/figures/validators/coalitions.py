@@ -258,7 +258,8 @@ def attack_thresholds_for(
     scenario: Scenario, ids: Sequence[str], members: Collection[str]
 ) -> dict[Goal, Threshold]:
     """The thresholds among the validators ``ids``, for a coalition that is drawn from ``members``.
-    They differ from ``attack_thresholds`` if it has all of the leaders, or none."""
+    They differ from ``attack_thresholds`` if it has all of the leaders, or none. With none, it
+    needs as many seats to delay a request as to veto it, and is never certain to spend twice."""
     needed = attack_thresholds(scenario, len(ids))
     leaders = set(leaders_among(scenario, ids))
     if leaders.isdisjoint(members):
