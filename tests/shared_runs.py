@@ -1,4 +1,4 @@
-"""A pytest plugin: tests share the baselines that the product would repeat for each of them.
+"""A pytest plugin: tests share equal baselines, and leave out follow-up runs that they don't read.
 
 A baseline is the run without faults, with which ``expect.beside`` compares. It depends only on its
 scenario, unless a test patches the simulator.
@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from chainsim.runs.follow_ups import baseline as baselines
+from chainsim.runs.follow_ups.needs import for_scenario
 from chainsim.simulation.patching import code_is_unpatched
 from scenarios.schema import Scenario
 
@@ -40,3 +41,11 @@ def shared_runs(monkeypatch: pytest.MonkeyPatch) -> None:
         return result
 
     monkeypatch.setattr(baselines, "run_undisturbed", baseline)
+
+
+@pytest.fixture
+def without_summary_runs(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Leaves out the further runs that measure uptime and overload for a summary, unless the
+    scenario's expectations need them. They can take many times as long as the run itself."""
+    for module in ("chainsim.dashboard.model.live_run", "chainsim.runs.folder_writing.recorded"):
+        monkeypatch.setattr(f"{module}.for_summary", for_scenario)

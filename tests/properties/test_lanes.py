@@ -32,7 +32,7 @@ from scenarios.schema import Scenario
 from tests.cases import sized
 from tests.unit.dashboard.support import until
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
 
 Event = dict[str, Any]
 RANKS = "·▪━o=█~»?&u/░A!‖x_'"
