@@ -28,7 +28,7 @@ from tests.properties.limited_markets import limited_market
 from tests.properties.moving_markets import moving_market
 from tests.properties.sites import site_market
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
 
 
 def market_with_shortfalls(seed: int) -> dict:

@@ -16,7 +16,7 @@ from tests.cases import sized
 from tests.properties.voter_relations import GOSSIP, PBFT, QBFT, RAFT, impairment, text_of
 from tests.unit.dashboard.support import cause, live, screen, tile, until, validator_rows
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
 
 SIZES = ((60, 20), (80, 24), (120, 36), (160, 48))
 TILES = {
