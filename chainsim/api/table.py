@@ -8,6 +8,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from chainsim.support.exit_codes import Refused
+from chainsim.support.install_advice import install_command
 from chainsim.support.text.columns import align_columns
 from chainsim.support.text.foreign import sanitise_text
 from chainsim.support.text.hints import GivesHints
@@ -59,7 +60,7 @@ class Table(GivesHints, dict[str, list[Any]]):
         try:
             pandas = import_module("pandas")
         except ImportError:
-            raise Refused("to_pandas needs pandas: python -m pip install pandas") from None
+            raise Refused(f"to_pandas needs pandas. Run: {install_command('pandas')}") from None
         return pandas.DataFrame(
             {
                 name: pandas.array(column) if _is_sparse_integers(column) else column

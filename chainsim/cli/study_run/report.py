@@ -6,7 +6,6 @@ only its *account*: a recorded, step-by-step description of what happened.
 
 from __future__ import annotations
 
-import sys
 from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -18,8 +17,8 @@ from chainsim.cli.common import options, output
 from chainsim.cli.common.scenario_argument import open_recorded_scenario
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.install_advice import install_command
 from chainsim.support.output_kinds import CHART, PERFETTO, REPORT, write_output
-from scenarios.support import shell
 
 if TYPE_CHECKING:
     from chainsim.report.replay.observed import Observed
@@ -34,14 +33,12 @@ def require_report_extra(purpose: str, library: str = "Bokeh") -> None:
     """Raises ``Refused``, with install advice, if a library of the ``report`` extra is missing."""
     if find_spec(library.lower()) is not None:
         return
-    raise Refused(
-        f"{purpose} needs {library}, which isn't installed: in a clone of chainsim, run "
-        f'`make report` or `{shell.program(sys.executable)} -m pip install ".[report]"`.'
-    )
+    command = install_command("bokeh", "matplotlib")
+    raise Refused(f"{purpose} needs {library}, which isn't installed. Run: {command}")
 
 
 @click.command("report")
-@options.recorded_run
+@click.argument("run", default=run_folder.LAST, shell_complete=options.complete_run)
 @options.written_file("Output file.  [default: report.html, perfetto.json or charts.* in RUN]")
 @click.option(
     "--format",
@@ -54,9 +51,9 @@ def require_report_extra(purpose: str, library: str = "Bokeh") -> None:
 def command(run: str, target: Path | None, format_: str | None) -> None:
     """Render a recorded run as an offline HTML page, a Perfetto trace, or charts.
 
-    RUN is a path, a unique prefix of a name in runs/, or @last. The run is replayed to trace its
-    messages, unless it stored them. If the replay differs, or would take thousands of blocks, the
-    page shows the recorded data and lists what is missing.
+    RUN is a path, a unique prefix of a name in runs/, or @last (the default). The run is
+    replayed to trace its messages, unless it stored them. If the replay differs, or would take
+    thousands of blocks, the page shows the recorded data and lists what is missing.
 
     Charts are drawn from the recording: one PDF page, PNG file or SVG file per chart.
     """

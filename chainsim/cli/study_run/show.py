@@ -9,12 +9,15 @@ from chainsim.cli.common import options, output, own_protocol
 from chainsim.cli.common.scenario_argument import complete, load, load_trusted_contracts
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
+from scenarios.errors import typo_hint
 from scenarios.support import shell
 from scenarios.support.data_files import shipped
 
 
 @click.command("show")
-@click.argument("scenario", metavar="RUN|NAME|FILE", shell_complete=complete)
+@click.argument(
+    "scenario", metavar="[RUN|NAME|FILE]", default=run_folder.LAST, shell_complete=complete
+)
 @click.argument("what", nargs=-1, metavar="[WHAT]")
 @click.option(
     "--at",
@@ -42,8 +45,8 @@ def command(
 ) -> int:
     """Show the blocks, transactions and accounts of a run, or describe a scenario.
 
-    RUN is @last, a path, a unique prefix of a name in runs/, or a stopped validator's folder.
-    Without WHAT, it lists the blocks, and suggests what to open next. WHAT is:
+    RUN is @last (the default), a path, a unique prefix of a name in runs/, or a stopped validator's
+    folder. Without WHAT, it lists the blocks, and suggests what to open next. WHAT is:
 
     \b
     3, 10-20, a hash       a block, or a range of blocks
@@ -113,6 +116,9 @@ def _chain_folder(argument: str, *, wants_chain: bool) -> Path | None:
             ) from None
         if wants_chain or has_runs or run_folder.means_last_run(argument) or is_folder:
             raise
+    if not typo_hint(argument, shipped()):  # it may be a party or an asset, as in ``show BOND``
+        command = f"{output.invocation()} show {shell.join((run_folder.LAST, argument))}"
+        output.note(f"To look this name up in the latest run, use: {command}")
     return None  # loading it as a scenario will fail, and suggest a similar name
 
 

@@ -1,1 +1,1 @@
-"""The commands of the section "Write and run a scenario" of ``--help``."""
+"""The commands that write and run scenarios, and the section "Test a scenario" of ``--help``."""

@@ -50,6 +50,11 @@ Later rows are more specific, so a scenario belongs to the last row that it matc
 """
 _OTHER: Final = "Other"
 
+_ONLY_SCENARIOS: Final = """Error: list shows only scenarios, not "{words}". You may want:
+  {chainsim} list --tag TAG      the scenarios on one subject
+  {chainsim} run --fault help    the kinds of faults
+  {chainsim} show @last          the latest run; all runs are folders in runs/"""
+
 
 def _sort_key(scenario: Heading) -> tuple[int, str]:
     """Sorts introductory scenarios first, and those meant for ``explore`` last."""
@@ -91,11 +96,14 @@ def _print_group(console: Console, heading: str, descriptions: dict[str, str]) -
     console.print()
 
 
-@click.command("list")
+@click.command("list", context_settings={"allow_extra_args": True})
 @click.option("--tag", metavar="T", help="List only scenarios with this tag.")
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON array.")
-def command(tag: str | None, as_json: bool) -> None:
+@click.pass_context
+def command(context: click.Context, tag: str | None, as_json: bool) -> None:
     """List the shipped scenarios."""
+    if (words := context.args) not in ([], ["scenarios"]):
+        raise Refused(_ONLY_SCENARIOS.format(words=" ".join(words), chainsim=output.invocation()))
     scenarios = sorted(data_files.headings(), key=_sort_key)
     tags = {tag for scenario in scenarios for tag in scenario.tags}
     if tag is not None and tag not in tags:

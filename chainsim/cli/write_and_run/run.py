@@ -241,7 +241,9 @@ def command(
             request = load_options.with_stages(request, stages)
         several = len(sources) > 1 or batch.is_folder(sources[0])
         if (request.burst or request.time is not None) and not (request.limits and request.vary):
-            raise Refused(f"{'--burst' if request.burst else '--time'} requires --limit and --vary")
+            if request.burst:
+                raise Refused("--burst requires --limit and --vary")
+            raise Refused("--time requires --limit and --vary; --duration is the length of a load")
         if request.vary:
             from chainsim.cli.write_and_run import vary as varying
 

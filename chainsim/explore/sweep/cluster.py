@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from chainsim.explore.sweep.cluster_code import Code, admitted, fingerprint, joint_fingerprint
 from chainsim.explore.sweep.cluster_workers import ClusterWorkers, start_workers_hint
+from chainsim.support.install_advice import install_command
 
 PREFIX: Final = "dask:"
 """The start of a value of ``--executor`` that names a cluster."""
@@ -35,9 +36,8 @@ def dask_executor(
     try:
         import distributed
     except ImportError:
-        raise NoCluster(
-            'dask.distributed isn\'t installed: in a clone, run pip install ".[cluster]"'
-        ) from None
+        command = install_command("distributed")
+        raise NoCluster(f"dask.distributed isn't installed. Run: {command}") from None
     _silence_dask_logs()
     code = Code(fingerprint(), protocols, joint_fingerprint(protocols))
     try:

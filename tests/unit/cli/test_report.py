@@ -80,8 +80,7 @@ def test_report_without_bokeh_gives_install_advice(
     done = chainsim("report", "@last")
     assert done.returncode == 2
     assert "needs Bokeh" in done.stderr
-    assert "make report" in done.stderr
-    assert '-m pip install ".[report]"' in done.stderr
+    assert done.stderr.endswith(" bokeh matplotlib\n")
 
 
 def test_report_rejects_an_unwritable_target_before_replaying(

@@ -380,7 +380,7 @@ def test_an_invalid_executor_option_exits_2(
 
 def test_a_missing_dask_package_gives_an_install_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "distributed", None)
-    with pytest.raises(Refused, match=r"\.\[cluster\]"), executors.workers(1, "dask:tcp://x:1"):
+    with pytest.raises(Refused, match=r" distributed$"), executors.workers(1, "dask:tcp://x:1"):
         pass
 
 
