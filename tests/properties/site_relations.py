@@ -181,7 +181,9 @@ def report_agrees(trial: Trial) -> Iterator[str]:
         peak = stored.chain.programme().value_peak
     expected = trial.summary.measured
     cents = trial.summary.figures.get("market_value", 0)
-    yield _unless(peak and peak.value.minor == cents, f"the page has {peak}, and not {cents} cents")
+    yield _unless(
+        (peak.value.minor if peak else 0) == cents, f"the page has {peak}, and not {cents} cents"
+    )
     yield from _differences("the stored summary", observed.summary.measured.values(), expected)
     replayed = Tables(requests=observed.requests)
     figures = (measure(name, replayed) for name in REQUEST_FIGURES)

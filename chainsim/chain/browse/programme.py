@@ -118,9 +118,11 @@ class Programme(Shown, frozen=True, kw_only=True):
     cap_peak: CapPeak | None = None
     """The highest use of the cap up to that block; None without a cap, or if blocks are missing."""
     market_value: Amount | None = None
-    """The sum of the tokens' market values that are known; None if blocks are missing."""
+    """The sum of the tokens' market values that are known; None if blocks are missing, or if no
+    outstanding token has a known value."""
     value_peak: ValuePeak | None = None
-    """The highest market value up to that block; None if blocks are missing."""
+    """The highest market value up to that block; None if blocks are missing, or if no outstanding
+    token ever had a known value."""
 
     @property
     def values(self) -> list[TokenValue]:

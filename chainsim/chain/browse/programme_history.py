@@ -73,7 +73,8 @@ class ValuePeak(msgspec.Struct, frozen=True, kw_only=True):
 class ValueHistory(NamedTuple):
     """The market value of all tokens together over the days of a chain."""
 
-    peak: ValuePeak
+    peak: ValuePeak | None
+    """None if no outstanding token ever had a known value."""
     daily_cents: Sequence[int]
     """The peak of each day, in US cents."""
     prices: CurrentPrices
@@ -182,7 +183,10 @@ class ProgrammeHistory:
                 values.apply(block)
         days = self._daily_peaks(values.totals())
         cents, height = max(days, key=attrgetter("cents"))
-        peak = ValuePeak(value=dollars(cents), date=self._date(self._day_of[height]), height=height)
+        peak = None
+        if cents or not values.lacks_a_token:
+            date = self._date(self._day_of[height])
+            peak = ValuePeak(value=dollars(cents), date=date, height=height)
         return ValueHistory(peak, [cents for cents, _ in days], values.prices)
 
     def _opening_values(self, stated: Mapping[str, Decimal]) -> MarketValues:

@@ -160,19 +160,18 @@ def _cap_lines(value: Programme) -> Iterator[str]:
 def _value_lines(value: Programme) -> Iterator[str]:
     """Yields the market value after the last block and, if that was higher, at its peak."""
     total, peak = value.market_value, value.value_peak
-    if total is None or peak is None:
+    if not value.values:
         if value.tokens:
             yield "The market value is unknown, because blocks or the run's scenario are missing."
         return
 
-    def share_of_cap(amount: Amount) -> str:
-        if not (value.cap and value.cap.minor and amount.minor):
+    def share_of_cap(amount: Amount | None) -> str:
+        if not (value.cap and value.cap.minor and amount and amount.minor):
             return ""
         return f" ({percent_up(amount.minor, value.cap.minor)} of the cap)"
 
-    if value.values:
-        yield f"The market value is {total_text(value.values)}{share_of_cap(total)}."
-    if peak.value.minor > total.minor:
+    yield f"The market value is {total_text(value.values)}{share_of_cap(total)}."
+    if peak and peak.value.minor > (total.minor if total else 0):
         yield f"It peaked at {_cash(peak.value)}{share_of_cap(peak.value)}, {_when(peak)}."
 
 

@@ -107,6 +107,9 @@ def token_value(prices: CurrentPrices, quantity: Amount, home_currency: str) -> 
     )
 
 
-def total_value(values: Sequence[TokenValue]) -> Amount:
-    """The sum of the market values that are known."""
-    return dollars(sum(value.market_value.minor for value in values if value.market_value))
+def total_value(values: Sequence[TokenValue]) -> Amount | None:
+    """The sum of the market values that are known; None if only the unknown ones could count."""
+    known = [value.market_value.minor for value in values if value.market_value]
+    if len(known) < len(values) and not any(known):
+        return None
+    return dollars(sum(known))

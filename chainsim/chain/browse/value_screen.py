@@ -15,9 +15,10 @@ from nodes.ledger.conventions.currencies import USD
 def total_text(values: Sequence[TokenValue]) -> str:
     """The sum of some market values in words, which admit it if some are unknown."""
     total = total_value(values)
-    if all(value.market_value for value in values):
-        return f"{total.major:,f} {USD}"
-    return f"at least {total.major:,f} {USD}" if total.minor else "unknown"
+    if total is None:
+        return "unknown"
+    bound = "" if all(value.market_value for value in values) else "at least "
+    return f"{bound}{total.major:,f} {USD}"
 
 
 def value_cells(value: TokenValue) -> tuple[str, str, str]:

@@ -109,7 +109,7 @@ def _market_value(scene: Scene) -> tuple[str, bool]:
     programme = scene.register.programme
     values = [scene.prices.listing(token).token for token in programme.tokens]
     total = total_value(values)
-    if not total.minor:
+    if total is None or not total.minor:
         return "", False
     bound = "" if all(value.market_value for value in values) else "at least "
     amount = short_amount(total.minor, total.asset, scene.model.subjects.units)

@@ -214,6 +214,9 @@ def test_a_token_without_a_dollar_rate_makes_the_total_a_lower_bound():
     del genesis["policies"]
     run = chainsim.run(scenario)
     assert ("market_value" in run.summary.figures, run.ok) == (False, False)
+    programme = run.chain.programme()
+    assert (programme.market_value, programme.value_peak) == (None, None)
+    assert "The market value is unknown." in repr(programme)
     assert set(run.programme_history["peak_market_value_minor"]) == {None}
     genesis["currencies"].append("USD")
     genesis["series"].append(genesis["series"][0] | {"id": "NOTE", "denomination": "100 USD"})
