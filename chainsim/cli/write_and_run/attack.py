@@ -146,7 +146,8 @@ def _print_goals(wording: AttackWording, page: Path) -> None:
         return options.is_verbose() or len(lines) < console.height
 
     # On a small screen, cut each explanation to one line, so that the headline doesn't scroll away.
-    if not fits(answers, closing):
+    # A pipe or a file has no screen, and gets every finding whole.
+    if console.file.isatty() and not fits(answers, closing):
         for cell in table.columns[-1].cells:
             assert isinstance(cell, Text)
             cell.no_wrap, cell.overflow = True, "ellipsis"

@@ -25,10 +25,11 @@ def test_a_misspelt_group_is_refused_although_another_is_valid(chainsim):
 
 
 def test_strict_fails_only_beyond_the_tolerated_seats(chainsim):
-    within = chainsim("attack", "explore-twins", "v1", "--strict", "--jobs", "1")
+    within = chainsim("attack", "explore-twins", "v1", "--strict", "--jobs", "1", LINES="10")
     beyond = chainsim("attack", "explore-twins", "v0,v1,v2,v3", "--strict")
     assert (within.returncode, beyond.returncode) == (0, 1)
     assert "all but 1 of their seats, or add 9 independent validators" in beyond.stdout
+    assert "…" not in within.stdout, "a pipe gets whole findings, however small the screen is"
 
 
 def test_ctrl_c_keeps_the_finished_answer_and_rules_out_no_other_goal(chainsim, monkeypatch):
