@@ -107,8 +107,8 @@ def _show_load_notes(rows: Sequence[RunRow]) -> None:
     for point, detail in details.items():
         console.print(Text(f"{', '.join(point)}: {detail}", "dim"))
     if count := sum(bool(load.probed_us) for load in loads):
-        note = f"in {plural(count, 'run')}, the rate served and the verdict come from a longer load"
-        console.print(note, style="dim")
+        note = "the load was repeated for longer to get the rate served and verdict"
+        console.print(f"in {plural(count, 'run')}, {note}", style="dim")
     if all(load.keeps_up for load in loads):
         remedy = f'{RATE} 500..5000 --limit "p99 < 1s" searches for it'
         console.print(f"no run reached its capacity; {remedy}", style="dim")

@@ -215,7 +215,7 @@ def test_lists_give_a_row_for_each_size_and_rate_with_the_figures_of_single_runs
     ]
     single = words(chainsim("run", "--rate", "100", *options).stdout)
     assert f"served about {rows[1][2].removeprefix('~')} p50 {rows[1][3]}" in single
-    assert "limit: cpu.execute in a separate trial of 20 s with even arrivals" in single
+    assert "limit: cpu.execute under overload," in single
     assert "cpu.execute=10ms serves" in single
     chart = Path("load.svg").read_text()
     assert all(label in chart for label in ("validators 7", "falls behind", "served"))

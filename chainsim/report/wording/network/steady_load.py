@@ -98,9 +98,9 @@ def load_text(
     if load.probed_us:  # the run was repeated with a longer load, to get a clear verdict
         length = long_duration(load.probed_us)
         if load.needs_us:
-            lines.append(f"a longer load of {length} gave no verdict")
+            lines.append(f"repeating the load for {length} gave no verdict")
         else:
-            lines.append(f"rate served and verdict come from a longer load of {length}")
+            lines.append(f"the load was repeated for {length} to get the rate served and verdict")
     if load.keeps_up is False and load.served_per_hour:
         lines.append("the rate served is a rough estimate, not the network's capacity")
     return "\n".join(filter(None, lines))

@@ -24,7 +24,6 @@ from chainsim.runs.follow_ups.loads.candidates import (
 from chainsim.runs.follow_ups.loads.relief import (
     MAX_TRIES,
     MIN_GAIN,
-    probe_length_us,
     relieved,
     try_reliefs,
     written,
@@ -33,7 +32,7 @@ from chainsim.runs.follow_ups.loads.utilisation import Utilisation
 from chainsim.runs.play import unchecked_play
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import OnProgress
-from chainsim.support.text.quantities import format_rate, long_duration
+from chainsim.support.text.quantities import format_rate
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import quote_override
 
@@ -89,20 +88,19 @@ def by_trial(scenario: Scenario, load: ServedLoad, progress: OnProgress) -> Bott
     if not reliefs:
         return _untested_bottleneck(candidates, busiest)
     best = max(reliefs, key=lambda relief: relief.after_per_hour)
-    source = f"in a separate trial of {long_duration(probe_length_us(scenario))} with even arrivals"
     if best.gains(MIN_GAIN):
         limit = next(candidate for candidate in candidates if candidate.setting == best.setting)
         signs = [described(limit.use) if limit.use else limit.sign]
         # Cheaper execution helps by fitting more into the time for building a block, so say so.
         signs += (each.sign for each in candidates if each.setting == BUILD_TIME and each != limit)
-        text = f"{source}, {'; '.join(filter(None, (*signs, _gain(best))))}"
+        text = f"under overload, {'; '.join(filter(None, (*signs, _gain(best))))}"
         return replace(_bottleneck_of([limit], text, busiest), is_tested=True, relief=best)
     tried = [relief.setting for relief in reliefs]
     untried = [candidate for candidate in candidates if candidate.setting not in tried]
     text = f"{_signs(candidates, busiest)}; relieving {' or '.join(tried)} gained less than 10 %"
     # No setting may be named, but a busy resource is still the best explanation.
     busy = [candidate for candidate in candidates[:1] if candidate.use and candidate.sign]
-    bottleneck = _bottleneck_of(busy, f"{source}, {text}{_advice(untried)}", busiest)
+    bottleneck = _bottleneck_of(busy, f"under overload, {text}{_advice(untried)}", busiest)
     return replace(bottleneck, settings=(), is_tested=True)
 
 
