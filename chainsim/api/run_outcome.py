@@ -12,6 +12,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from chainsim.api.figure_table import FigureTable
 from chainsim.api.ledger_tables import Ledger, not_recorded_error
 from chainsim.api.table import Table, escape_html, without_math_typesetting
 from chainsim.chain.schema import NO_LEDGER
@@ -89,7 +90,7 @@ class Run(Outcome):
     """A fresh or stored run. Tables are read on first use; times are virtual microseconds.
 
     ``summary`` has the fields of ``summary.json``, such as ``run.summary.height``. To read any
-    figure by name, use ``dict(zip(run.figures["name"], run.figures["value"]))["finality_p50"]``.
+    figure by name, use ``run.figures["finality_p50"]``.
 
     It also has its ``scenario``, ``digest`` and ``folder``. Only a result of ``run()`` has
     ``inputs`` (what was read from each data file) and ``result`` (the blocks and ``metrics``).
@@ -197,9 +198,10 @@ class Run(Outcome):
         return self._with_no_ledger_note(self._ledger.table("service"))
 
     @cached_property
-    def figures(self) -> Table:
+    def figures(self) -> FigureTable:
         """Every measured figure: its raw value (µs, per hour, millionths, minor units) and text.
-        That of a contract is a ``Decimal`` in its ``unit``, or None."""
+        That of a contract is a ``Decimal`` in its ``unit``, or None. A figure's name in place of
+        a column's gives its value, as in ``figures["p99"]``."""
         rows: list[tuple[object, ...]] = [
             (name, each.value, each.metric.unit, each.at_least, str(each), each.metric.meaning)
             for name, each in self.summary.measured.items()
@@ -207,7 +209,7 @@ class Run(Outcome):
         for name, figure in (self.summary.contract_figures or {}).items():
             meaning = "a contract's figure after the last block"
             rows.append((name, figure.value, figure.full_unit, False, str(figure), meaning))
-        return Table.of(("name", "value", "unit", "at_least", "text", "definition"), rows)
+        return FigureTable.of(("name", "value", "unit", "at_least", "text", "definition"), rows)
 
     @cached_property
     def log(self) -> Table:

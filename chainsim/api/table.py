@@ -5,7 +5,7 @@ from decimal import Decimal
 from html import escape
 from importlib import import_module
 from itertools import islice
-from typing import TYPE_CHECKING, Any, Final, NoReturn
+from typing import TYPE_CHECKING, Any, Final, NoReturn, Self
 
 from chainsim.support.exit_codes import Refused
 from chainsim.support.install_advice import install_command
@@ -28,7 +28,7 @@ class Table(GivesHints, dict[str, list[Any]]):
     """The reason why the table is empty, if the run can't have such rows."""
 
     @classmethod
-    def of(cls, columns: Sequence[str], rows: Iterable[Sequence[object]]) -> Table:
+    def of(cls, columns: Sequence[str], rows: Iterable[Sequence[object]]) -> Self:
         """A table of ``rows``, each with one value per column."""
         table = cls({name: [] for name in columns})
         for row in rows:
@@ -36,11 +36,8 @@ class Table(GivesHints, dict[str, list[Any]]):
                 column.append(value)
         return table
 
-    def __missing__(self, key: str) -> NoReturn:
-        problem = f"no column {key}; the columns are {', '.join(self)}"
-        if "name" in self and "value" in self:
-            problem += '. For values by name, use dict(zip(table["name"], table["value"]))'
-        raise KeyError(problem)
+    def __missing__(self, key: str) -> Any:
+        raise KeyError(f"no column {key}; the columns are {', '.join(self)}")
 
     if not TYPE_CHECKING:  # a type checker would accept every name
 

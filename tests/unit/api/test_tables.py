@@ -95,11 +95,16 @@ def test_display_escapes_text_and_is_bounded():
     assert table._repr_html_().count("<td>") == 20
 
 
-def test_figure_as_a_key_gets_an_error_that_says_how_to_read_it():
+def test_a_figure_is_read_by_any_name_that_a_limit_accepts():
     run = chainsim.run("quick", {"consensus.signatures": "fast"})
-    with pytest.raises(KeyError, match="no column height; the columns are name, value") as caught:
-        run.figures["height"]
-    advice = caught.value.args[0].partition(" use ")[2]
-    assert eval(advice, {"table": run.figures})["height"] == run.summary.height
-    documented = next(it for it in chainsim.Run.__doc__.split("``") if it.startswith("dict("))
-    assert eval(documented, {"run": run}) == run.summary.finality_us.p50
+    figures, summary = run.figures, run.summary
+    assert figures["height"] == summary.height
+    assert figures["p99"] == figures.get("p99") == summary.figures["load_p99"]
+    assert figures["finality p50"] == figures["finality_p50"] == summary.finality_us.p50
+    assert figures["uptime"] == 1_000_000
+    assert len(figures["name"]) == len(figures)
+    assert ("p99" in figures, "cap used" in figures, figures.get("cap used")) == (True, False, None)
+    with pytest.raises(KeyError, match="did not measure cap_used_ppm"):
+        figures["cap used"]
+    with pytest.raises(KeyError, match='its name here is "finality p99"'):
+        figures["p99 latency"]
