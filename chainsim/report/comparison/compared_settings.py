@@ -17,6 +17,7 @@ from typing import Final, NamedTuple
 
 from chainsim.report.wording.variants.settings import Settings, targets_of
 from chainsim.support.text.prose import first_few, join_with_and
+from scenarios.loading.stage1_read.shipped_expectations import DROPPED_KEYS
 from scenarios.syntax.raw import Raw
 from scenarios.values.units import UnitError, parse_duration
 
@@ -26,8 +27,11 @@ ABSENT: Final = "(none)"
 MAX_SETTINGS: Final = 2
 """Number of differing settings that are named; the rest are counted."""
 
-CAPTIONS: Final = ("name", "title", "description", "expect.changed_by_hand")
-"""The settings that only label a scenario. An option such as ``--fault`` writes the last."""
+BY_HAND: Final = "expect.changed_by_hand"
+"""The setting that an option such as ``--fault`` writes."""
+
+CAPTIONS: Final = ("name", "title", "description", BY_HAND)
+"""The settings that only label a scenario."""
 
 MATCHED: Final = ("faults", "workload", "validators", "observers")
 """The arrays whose entries are matched between runs."""
@@ -133,6 +137,10 @@ def edits_of(settings: Sequence[Setting]) -> Edits:
         if field in ("kind", "id"):
             entries[entry] = tuple(text != ABSENT for text in texts)
     rest = [setting for setting in settings if _split(setting[0])[0] not in (*entries, *CAPTIONS)]
+    if any(path == BY_HAND for path, *_ in settings):
+        # The option dropped the shipped expectations, which is no edit that the user made.
+        dropped = tuple(f"expect.{key}" for key in DROPPED_KEYS)
+        rest = [setting for setting in rest if not setting[0].startswith(dropped)]
     return Edits(entries, rest)
 
 

@@ -19,17 +19,18 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.report.comparison import compared_amounts
+from chainsim.report.comparison.compared_figures import figure_change, number_change
 from chainsim.report.comparison.compared_money import Effect, comparable_harms, has_comparable_money
 from chainsim.report.comparison.compared_settings import ABSENT, align_documents
 from chainsim.report.comparison.comparison_words import comparison_text, effect_of_change
 from chainsim.report.replay.observed import read_summary
 from chainsim.report.wording.network.fork import side
+from chainsim.report.wording.outcome.verdict import counted, counted_expectations
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.variants.settings import Settings
 from chainsim.results.judging import remedy
 from chainsim.results.storage import run_folder
-from chainsim.results.values.measured import FORMATS
 from chainsim.results.values.money.totals import Line, TotalHarm
 from chainsim.results.values.summary import RunSummary
 from chainsim.runs.replay import NOT_MILESTONES, Difference, milestones, record_text
@@ -43,6 +44,11 @@ ITEM_KEYS: Final = ("kind", "series", "reference", "debtor", "creditor", "bid")
 ``summary.settlement``, so that the same item is compared across runs."""
 MONEY: Final = "money"
 """The name of the section that totals the settlements by asset and outcome."""
+MAIN_FIGURES: Final = (
+    "time_down", "load_throughput", "finality_p50", "finality_p99", "transactions_failed",
+    "transactions_open", "uptime_ppm", "longest_wait", "view_changes", "messages_sent",
+)  # fmt: skip
+"""The figures of a short comparison, the most important first."""
 
 
 class ComparedRow(msgspec.Struct, frozen=True):
@@ -99,11 +105,21 @@ class Comparison(msgspec.Struct, frozen=True):
     title: str = ""
     effect: Effect | None = None
     """The effect of changed settings; set if there are two runs that differ in such settings."""
+    failures: tuple[ComparedRow, ...] = ()
+    """Rows that name each run's failed checks and unmet expectations, if any run has some."""
 
     @property
     def differing(self) -> tuple[ComparedRow, ...]:
         """The rows whose values differ between runs."""
         return tuple(row for row in self.rows if not row.equal)
+
+    @property
+    def main_rows(self) -> tuple[ComparedRow, ...]:
+        """The rows of a short comparison, the most important first."""
+        money = [row for row in self.differing if row.section == MONEY]
+        by_topic = {row.topic: row for row in self.differing}
+        figures = [by_topic[name] for name in MAIN_FIGURES if name in by_topic]
+        return (*self.failures, *money, *figures)
 
     @property
     def equal(self) -> bool:
@@ -130,7 +146,8 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
         rows = [row for row in rows if row.section != "checks" or row.name not in added]
     partings = tuple(_divergences(folders, summaries, names))
     title = " / ".join(dict.fromkeys(run.title or run.scenario for run in summaries))
-    compared = Comparison(names, (*settings, *rows), partings, title=title)
+    failures = tuple(_failure_rows(summaries))
+    compared = Comparison(names, (*settings, *rows), partings, title=title, failures=failures)
     # Equal runs get no summary in words, unless they have losses or a fork to report.
     has_losses = any(run.money.count("failed") + run.money.count("late") for run in summaries)
     if compared.equal and not has_losses and not any(run.fork for run in summaries):
@@ -148,23 +165,6 @@ def run_display_names(folders: Sequence[Path]) -> tuple[str, ...]:
         folder.as_posix() if names.count(name) > 1 else name
         for name, folder in zip(names, folders, strict=True)
     )
-
-
-def _format_change(values: Sequence[Any], show: Callable[[Any], str]) -> str:
-    """Formats the step between two integers, like "+5 (+2.5 %)"; empty for any other values."""
-    if len(values) != 2 or values[0] == values[1]:
-        return ""
-    first, second = values
-    if type(first) is not int or type(second) is not int:
-        return ""
-    step = second - first
-    sign = "+" if step > 0 else "-"
-    text = f"{sign}{show(abs(step))}"
-    if first:
-        # The change in tenths of a percent, rounded half up.
-        tenths = (abs(step) * 2000 // abs(first) + 1) // 2
-        text += f" ({sign}{tenths // 10}.{tenths % 10} %)"
-    return text
 
 
 def _rows(
@@ -187,6 +187,22 @@ def _identity_rows(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
     for field in fields:
         values = tuple(str(getattr(summary, field)) for summary in summaries)
         yield ComparedRow("run", field.replace("_", " "), values, topic=field)
+
+
+def _failure_rows(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
+    """Yields a row of failed checks and one of unmet expectations, unless no run has any."""
+    failed, unmet = [], []
+    for summary in summaries:
+        failed.append([check.name for check in counted(summary) if not check.ok])
+        unmet.append([line.title for line in counted_expectations(summary) if not line.is_met])
+    for label, runs in (("failed checks", failed), ("not met", unmet)):
+        if any(runs):
+            yield ComparedRow("run", label, tuple(map(_first_and_count, runs)))
+
+
+def _first_and_count(names: Sequence[str]) -> str:
+    first, *others = names or ["none"]
+    return f"{first} and {len(others):,} more" if others else first
 
 
 def _added_checks(summaries: Sequence[RunSummary]) -> set[str]:
@@ -260,13 +276,11 @@ def _figure_rows(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
                 ABSENT if figure is None else f"{figure}{summary.service_note(name)}"
                 for figure, summary in zip(figures, summaries, strict=True)
             )
-            # No change is computed from a figure that is only a lower bound.
-            exact = [None if fig is None or fig.at_least else fig.value for fig in figures]
             yield ComparedRow(
                 "figures",
                 metric.label,
                 texts,
-                _format_change(exact, FORMATS[metric.unit]),
+                figure_change(figures),
                 topic=name,
                 is_in_all=all(figures),
             )
@@ -282,7 +296,7 @@ def _numbers(
     for name in _keys(runs):
         values = [run.get(name) for run in runs]
         shown = tuple(ABSENT if value is None else show(value) for value in values)
-        yield ComparedRow("figures", f"{label} {name}", shown, _format_change(values, show))
+        yield ComparedRow("figures", f"{label} {name}", shown, number_change(values, show))
 
 
 def _check_verdicts(summary: RunSummary) -> dict[str, str]:

@@ -227,7 +227,8 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def is_implied(self) -> bool:
         """Whether every scenario expects this without saying so, as it expects safety."""
-        return (self.subject, self.wanted) in _IMPLIED
+        # The earliest releases stored no subject, but their names of safety and liveness equal it.
+        return (self.subject or self.name, self.wanted) in _IMPLIED
 
 
 class MisbehaviourLine(msgspec.Struct, frozen=True, kw_only=True):

@@ -55,9 +55,16 @@ class Measured(NamedTuple):
         """Format any value in this figure's unit."""
         if self.metric.unit == "money":
             return self.units.text(value, self.asset)
-        if self.name == CAP_USED:  # Pages round shares of the cap up to a hundredth.
-            value += 99
-        return FORMATS[self.metric.unit](value)
+        return FORMATS[self.metric.unit](self._before_rounding(value))
+
+    @property
+    def shown_hundredths(self) -> int:
+        """A share as its text has it, in hundredths of a percent."""
+        return self._before_rounding(self.value) // 100
+
+    def _before_rounding(self, value: int) -> int:
+        # Shares are rounded down to a hundredth of a percent, but pages round those of the cap up.
+        return value + 99 if self.name == CAP_USED else value
 
     def meets(self, sign: str, bound: int) -> bool:
         """Whether "figure ``sign`` ``bound``", such as "<= 3 s", is certainly true. If the value is

@@ -50,7 +50,7 @@ def test_compare_exits_0_for_identical_runs(chainsim: Chainsim, runs: list[str])
 def test_compare_lists_only_differing_values_and_exits_1(
     chainsim: Chainsim, runs: list[str]
 ) -> None:
-    done = chainsim("compare", runs[0], runs[2], COLUMNS="160")
+    done = chainsim("compare", runs[0], runs[2], "--verbose", COLUMNS="160")
     assert done.returncode == 1
     assert "≠ network.jitter" in done.stdout
     assert "≠ digest" in done.stdout
@@ -175,7 +175,7 @@ def test_compare_does_not_truncate_changes_at_80_columns(
     shown = chainsim(*asked, "--all", COLUMNS="80").stdout
     # Beside the rate served, the rates of the whole run would understate the load.
     assert "final rate" in shown
-    assert "final rate" not in chainsim(*asked).stdout
+    assert "final rate" not in chainsim(*asked, "--verbose").stdout
     assert any(changes)
     assert [change for change in changes if change not in shown] == []
 
@@ -336,3 +336,15 @@ def test_less_cash_is_worse_although_the_outage_then_adds_less(chainsim: Chainsi
     words = " ".join(chainsim(*command).stdout.split())
     assert "The change made it worse." in words
     assert "Without faults, B has 6,500.00 EUR unsettled" in words
+
+
+def test_an_added_fault_fits_one_screen_that_names_what_failed(chainsim: Chainsim) -> None:
+    changes = [], ["--fault=crash nodes=v2,v3 at=1s for=5s", "--limit=longest outage < 1s"]
+    scenarios = (load("quick", ["consensus.signatures=fast", *own]) for own in changes)
+    folders = [run_recorded(each, Path("runs"), "milestones").run_dir for each in scenarios]
+    lines = chainsim("compare", *folders, COLUMNS="80").stdout.splitlines()
+    assert len(lines) < 24
+    rows = [line.split() for line in lines if line.startswith("≠")]
+    assert rows[0] == ["≠", "not", "met", "none", "longest", "outage"]
+    assert ["≠", "time", "down"] in [row[:3] for row in rows]
+    assert "Changed:" not in " ".join(lines), "the dropped expectations are no edit of the user"
