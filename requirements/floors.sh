@@ -45,5 +45,6 @@ for run in "$venv"/runs/quick-*; do
     $venv/bin/python -m chainsim export "$run" --format xlsx >/dev/null
 done
 $venv/bin/python -m chainsim show quick >/dev/null
+$venv/bin/python -m chainsim run --help | grep -q "Find capacity"
 rm -rf $venv
 echo "The oldest versions work: $(echo $floors)"
