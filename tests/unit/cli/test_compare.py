@@ -347,4 +347,3 @@ def test_an_added_fault_fits_one_screen_that_names_what_failed(chainsim: Chainsi
     rows = [line.split() for line in lines if line.startswith("≠")]
     assert rows[0] == ["≠", "not", "met", "none", "longest", "outage"]
     assert ["≠", "time", "down"] in [row[:3] for row in rows]
-    assert "Changed:" not in " ".join(lines), "the dropped expectations are no edit of the user"

@@ -2,7 +2,13 @@
 
 import pytest
 
-from chainsim.report.comparison.compared_settings import ABSENT, align_documents, describe, edits_of
+from chainsim.report.comparison.compared_settings import (
+    ABSENT,
+    BY_HAND,
+    align_documents,
+    describe,
+    edits_of,
+)
 from chainsim.report.comparison.differences import _flatten
 from chainsim.report.wording.variants.settings import Settings
 from chainsim.support.text.moments import clock_of
@@ -70,3 +76,9 @@ def test_another_notation_of_a_clock_time_is_mentioned_only_if_nothing_else_chan
     before, after = crash("cedar", "54000400ms"), crash("cedar", "15h")
     assert "Changed" not in told([ASH, before], [after], clock=clock)
     assert "from 54000400ms to 15h" in told([before], [after], clock=clock)
+
+
+def test_expectations_that_an_option_dropped_are_no_edits():
+    dropped, seed = ("expect.min_height", "20", ABSENT), ("seed", "1", "2")
+    assert edits_of([dropped, seed]).settings == [dropped, seed]
+    assert edits_of([dropped, seed, (BY_HAND, ABSENT, "True")]).settings == [seed]
