@@ -5,6 +5,8 @@ repay: the ledger lends or collects as much as it can when it executes them. The
 securities a bank must keep unpledged because it has to deliver them. ``Outlook`` predicts these
 deliveries from the other workloads, and overdue ones are added during the run.
 
+- The central bank announces a series' value as collateral before its first draw, and again on each
+  day on which that value has changed.
 - A bank *draws* (borrows) right after each ``DAY_OPEN``, before other business. It pledges the free
   bonds and bills in its genesis accounts, except those that it must deliver by that day.
 - It repays at the close, or after the day's last step. A repayment first waits for all earlier
@@ -16,12 +18,15 @@ from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from decimal import Decimal
+from fractions import Fraction
+from functools import cached_property
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.calendar import next_business_day
+from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4, round_half_up
 from nodes.ledger.instruments.schedule import redemption_day
 from nodes.ledger.queues.payment_lines import Holding
 from nodes.ledger.rules import RuleSet
@@ -31,12 +36,13 @@ from scenarios.errors import ScenarioError, unknown
 from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.units import Percent, Price, UnitError, ten_thousandths
+from scenarios.verbs.planned_prices import PlannedPrices
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
 from scenarios.workload.outlook import Outlook
 from scenarios.workload.script import Script
+from scenarios.workload.verbs import planner_after
 
-PAR: Final = Decimal(100)
 NO_CREDIT: Final = Decimal(100)
 """The haircut that leaves nothing to lend."""
 MAX_PRICE: Final = 1_000
@@ -62,7 +68,8 @@ class IntradayCredit(Workload, frozen=True, kw_only=True, tag="intraday-credit")
     """The banks that borrow. Left out: all dealers."""
     prices: dict[str, Price] | None = None
     """The value of each series per 100 of face value, like ``{ TB91 = 97.5 }``; 0 makes it
-    ineligible. Other series count at 100."""
+    ineligible. Other series count at their current price at 00:00 each day, or at 100 before rules
+    version 13."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         if self.haircut < NO_CREDIT:
@@ -70,10 +77,6 @@ class IntradayCredit(Workload, frozen=True, kw_only=True, tag="intraday-credit")
 
     def rules_needed(self) -> int:
         return RuleSet.intraday_credit.since
-
-    def price(self, series: str) -> Decimal:
-        """The value of a series per 100 of face value."""
-        return (self.prices or {}).get(series, PAR)
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         if not context.genesis.rules.intraday_credit:
@@ -130,6 +133,7 @@ class _Planner:
 
     def __init__(self, credit: IntradayCredit, context: Context) -> None:
         self._credit: Final = credit
+        self._stated_prices: Final = credit.prices or {}
         self._context: Final = context
         self._closed: Final = context.closed()
         self._outlook: Final = Outlook(context)
@@ -147,7 +151,7 @@ class _Planner:
     def submissions(self) -> Iterator[Submission]:
         """Yield the steps of all days, in time order."""
         eligible = list(self._eligible_collateral())
-        announced: set[str] = set()
+        announced_e4: dict[str, int] = {}
         # A debt can outlast its day, so a bank that has drawn once repays on every later day.
         pledged: dict[tuple[str, str], set[Holding]] = defaultdict(set)
         for day, start_us, end_us in self._days():
@@ -157,9 +161,11 @@ class _Planner:
                 if held.acquired < day < held.redeemed
                 and self._definitions[held.series.id].at_us < start_us
             ]
-            for series in sorted({held.series.id for held in today} - announced):
-                announced.add(series)
-                yield self._collateral_announcement(start_us, series)
+            for series in sorted({held.series.id for held in today}):
+                value_e4 = self._value_e4(series, day, start_us)
+                if value_e4 != announced_e4.get(series):
+                    announced_e4[series] = value_e4
+                    yield self._collateral_announcement(start_us, series, value_e4)
             for held in today:
                 pledged[held.bank, held.series.currency].add((held.account, held.series.id))
                 yield self._draw(start_us, day, held)
@@ -182,7 +188,7 @@ class _Planner:
         for (account, asset), acquired in sorted(self._outlook.held_after.items()):
             if account in self._owners and asset in self._definitions:
                 series = self._definitions[asset].series
-                if not series.metal and self._credit.price(asset):
+                if not series.metal and self._stated_prices.get(asset) != 0:
                     redeemed = redemption_day(series, self._closed)
                     yield _Collateral(self._owners[account], account, series, acquired, redeemed)
 
@@ -207,11 +213,28 @@ class _Planner:
                 chosen.setdefault((self._owners[account], currency), account)
         return chosen
 
-    def _collateral_announcement(self, at_us: int, series: str) -> Submission:
+    @cached_property
+    def _current_prices(self) -> PlannedPrices:
+        return planner_after(self._context, len(self._context.workloads)).prices
+
+    def _value_e4(self, series: str, day: datetime.date, start_us: int) -> int:
+        """A series' value as collateral on the day that begins at ``start_us``, in ten-thousandths
+        per 100 of face value. Accrued interest doesn't count."""
+        if series in self._stated_prices:
+            return ten_thousandths(self._stated_prices[series])
+        if not self._context.genesis.rules.market_prices:
+            return PER_100_E4
+        # Take the price that a sale at this time gets, so that a `fix` at 00:00 counts on its day.
+        price_e4 = self._current_prices.for_verb(self._definitions[series].series, start_us, day)
+        assert price_e4 is not None, "only a commodity can lack a price"
+        # An extreme yield can give a value at which the ledger would refuse the terms or the draws.
+        return min(max(round_half_up(Fraction(price_e4)), 1), MAX_PRICE * UNIT_E4)
+
+    def _collateral_announcement(self, at_us: int, series: str, value_e4: int) -> Submission:
         """The central bank's announcement of a series' value and haircut as collateral."""
         body = tx.CollateralSet(
             series=series,
-            value_e4=ten_thousandths(self._credit.price(series)),
+            value_e4=value_e4,
             haircut_e4=ten_thousandths(self._credit.haircut),
         )
         step = Submission.of(at_us, self._context.sender("sbp"), body)

@@ -49,7 +49,11 @@ class Outlook:
             for index, workload in enumerate(context.workloads)
             if index != context.index
         ]
-        steps = chain.from_iterable(plans)
+        steps = list(chain.from_iterable(plans))
+        if context.genesis.rules.market_prices:
+            # A price that a user types into a running network has the credit planned again. That
+            # plan must repeat the run so far, in which no bank knew of the typed verbs.
+            steps = [step for step in steps if not step.is_typed]
         # A day's opening goes before the other steps of the same instant.
         for step in sorted(steps, key=lambda step: (step.at_us, step.type != "DAY_OPEN")):
             self.times_us.append(step.at_us)

@@ -583,6 +583,8 @@ def done_verbs_explain_the_holdings(trial: Trial) -> Iterator[str]:
     for line in trial.summary.expectations:
         if line.subject != "verb" or line.got != "OK":
             continue
+        if "#" not in line.name:  # a verb of another workload, such as a `fix`
+            continue
         verb = trial.market["steps"][int(line.name.rpartition("#")[2].rstrip(")"))]
         if amount := next(filter(None, map(verb.get, ("issue", "pay", "sell", "redeem"))), ""):
             number, unit, asset = amount.split()

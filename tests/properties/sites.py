@@ -271,6 +271,10 @@ def _add_fixings(draw: Stream, market: Table) -> None:
         )
         order = draw.pick(({}, {}, {"wait": False}))
         steps.append(verb | order | {"at": f"{minute}m", "expect_code": "any"})
+    if any(workload["kind"] == "intraday-credit" for workload in market["workload"]):
+        # The banks draw at 00:00, so only a fixing at that time changes their credit.
+        bond = {"fix": "BOND", "yield": f"{draw.between(1, 15)}%"}
+        steps.insert(0, bond | {"at": "0m", "expect_code": "any"})
     if steps:
         market["workload"].append({"kind": "verbs", "steps": steps})
 

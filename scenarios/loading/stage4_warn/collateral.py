@@ -19,17 +19,25 @@ def collateral_warnings(scenario: Scenario) -> Iterator[str]:
         if not isinstance(credit, IntradayCredit) or credit.haircut == NO_CREDIT:
             continue
         genesis = cheap_genesis(scenario)
-        held = {balance.asset for balance in genesis.balances}
-        # A bill that is issued during the run is pledged only from the next day on.
-        has_later_days = scenario.duration > scenario.calendar.day
+        at_par = {balance.asset for balance in genesis.balances}
+        if genesis.rules.market_prices:
+            # A bill counts at its current price, which its own `price` or its issue gives it.
+            at_par -= dict(genesis.prices or ()).keys()
+        elif scenario.duration > scenario.calendar.day:
+            # A bill that is issued during the run is pledged from the next day on.
+            at_par = {series.id for series in genesis.series}
         unpriced = [
             series.id
             for series in genesis.series
-            if (has_later_days or series.id in held)
+            if series.id in at_par
             and not (series.metal or coupon_dates(series) or series.id in (credit.prices or ()))
         ]
         if unpriced:
+            bills = join_capped(unpriced, 3)
+            remedy = f"add {bills} to prices"
+            if genesis.rules.market_prices:
+                remedy = f"give {bills} a `price` in genesis.series"
             yield (
                 f"workload[{index}]: bills without a price count at face value, which overstates "
-                f"the credit; add {join_capped(unpriced, 3)} to prices"
+                f"the credit; {remedy}"
             )

@@ -193,6 +193,17 @@ def euro_market(*steps: dict, workload: tuple[dict, ...]) -> dict:
     return document
 
 
+def test_a_fix_from_the_kit_lowers_the_next_days_credit_and_is_saved():
+    document = market(workload=(DAYS, {"kind": "intraday-credit", "haircut": 10}))
+    document["genesis"]["parties"][3]["balance"] = ["1000 USD BOND"]
+    net = after("10s", document)
+    assert net.party("cb").fix("BOND", price=80).ok
+    net.run_for("15s")
+    draws = [dict(draw.data)["drawn"] for draw in receipts(net, "CREDIT_DRAW")]
+    assert list(map(int, draws)) == [900_00, 720_00]
+    assert saved_digest(net) == net.digest
+
+
 def test_a_dollar_price_from_the_kit_is_saved():
     net = after("10s", euro_market(fix("6s", "EUR", per_usd=310), workload=(DAYS,)))
     assert net.party("cb").fix("GOLD", price="10 USD").ok

@@ -59,8 +59,8 @@ def test_excluded_bank_or_series_gets_no_credit(setting):
     assert planned("CREDIT_DRAW", settings=[f"workload[1].{setting}"]) == []
 
 
-def test_auctioned_bill_is_pledged_the_next_day_at_its_price():
-    two_days = ["duration=44h"]
+def test_before_rules_13_an_auctioned_bill_needs_a_stated_price():
+    two_days = ["duration=44h", "genesis.rules_version=12"]
     [warning] = collateral_warnings(loader.load("bonds-as-collateral", overrides=two_days))
     assert "add BILL to prices" in warning
     settings = [*two_days, "workload[1].prices={ BILL = 99 }"]
@@ -70,3 +70,33 @@ def test_auctioned_bill_is_pledged_the_next_day_at_its_price():
     terms, draw = (body for body in tuesday if getattr(body, "series", "") == "BILL")
     assert (terms.value_e4, terms.haircut_e4) == (99_0000, 10_0000)
     assert (draw.cash_account, draw.securities_account) == ("bank-b/cash", "bank-b/bonds")
+
+
+def announced(series, *settings):
+    """The hour and the value of each COLLATERAL_SET of a series, from Monday to Thursday."""
+    plan = plan_of(loader.load("bonds-as-collateral", overrides=["duration=92h", *settings]))
+    terms = [(s.at_us // HOUR, body_of(s)) for s in plan if s.type == "COLLATERAL_SET"]
+    return [(hour, body.value_e4) for hour, body in terms if body.series == series]
+
+
+def test_auctioned_bill_rises_to_par_as_collateral():
+    # The bill was sold at 99 on Monday, 91 days before its maturity.
+    values = [(24 * day, round(1e6 / (1 + (91 - day) / 91 / 99))) for day in (1, 2, 3)]
+    assert announced("BILL") == values
+    assert announced("BILL", "genesis.rules_version=12") == [(24, 100_0000)]
+
+
+@pytest.mark.parametrize(("at", "hour"), [("12h", 24), ("24h", 24), ("25h", 48)])
+def test_fixed_price_is_announced_once_at_the_next_opening_unless_prices_lists_it(at, hour):
+    shock = f'steps=[{{ at = "{at}", fix = "BOND-2031", price = "-20%" }}]'
+    assert announced("BOND-2031", shock) == [(0, 100_0000), (hour, 80_0000)]
+    assert announced("BOND-2031", shock, "workload[1].prices={ BOND-2031 = 95 }") == [(0, 95_0000)]
+
+
+def test_only_a_bill_that_neither_a_price_nor_an_issue_values_gets_a_warning():
+    def count(*settings):
+        loaded = loader.load("bonds-as-collateral", overrides=["duration=44h", *settings])
+        return len(list(collateral_warnings(loaded)))
+
+    held = 'genesis.accounts[1].balance=["1m EUR BILL"]'
+    assert (count(), count(held), count(held, "genesis.series[1].price=99")) == (0, 1, 0)
