@@ -99,12 +99,16 @@ def _draw(step: AuditStep, body: CreditDraw) -> Objections:
     else:  # without a stated amount, the bank pledges all whole units beyond ``keep``
         units = (step.balance(account, series.id) - body.keep) // series.denomination
         face = max(0, units) * series.denomination
-    cash = lending_value(books, series.id, face)
+    value = lending_value(books, series.id, face)
+    cash = value
+    if books.rules.draws_cover_debt:  # the pledge first secures any debt that is uncovered
+        uncovered = max(0, _uncovered(step, step.sender, series.currency))
+        cash = max(0, value - uncovered)
     if books.ever_issued[series.currency] + cash > MAX_SUPPLY:
         yield Objection(CONSENT, "lends more {} than a balance can hold", series.currency)
     if not step.succeeded:
         return
-    if cash:
+    if value:
         step.shift(account, series.id, face, "free", "pledged")
     step.results["drawn"] = Amount(cash, series.currency)
     step.results["debt"] = _book_loan(step, body.cash_account, series.currency, cash)

@@ -92,6 +92,7 @@ class AuditRules:
 
         self.lifting_frees_all: Final = version >= RULES_V13
         self.strong_keys: Final = version >= RULES_V13
+        self.draws_cover_debt: Final = version >= RULES_V13
         self.market_prices: Final = version >= RULES_V13
 
 

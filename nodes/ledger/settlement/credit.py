@@ -96,7 +96,8 @@ class CreditDraw(Body, frozen=True, kw_only=True, tag="CREDIT_DRAW"):
 
 
 def draw(ctx: TxContext, body: CreditDraw) -> None:
-    """CREDIT_DRAW: pledge free securities, and mint their lending value."""
+    """CREDIT_DRAW: pledge free securities, and mint their lending value, less any debt that the
+    bank's earlier pledges no longer cover."""
     check_inflow(ctx, _own_account(ctx, body.cash_account))
     account = _own_account(ctx, body.securities_account).id
     rate = _lending_rate(ctx, body.series)
@@ -110,9 +111,14 @@ def draw(ctx: TxContext, body: CreditDraw) -> None:
         face = body.face
         check_denomination(ctx, series.id, face)
         check_spendable(ctx, account, series.id, face + body.keep, E_FREE_BAL)
-    cash = face * rate // _RATE_SCALE
-    if cash:
+    value = face * rate // _RATE_SCALE
+    cash = value
+    if ctx.rules.draws_cover_debt:
+        # Otherwise, after a fall in prices, a bank could owe more than all its securities secure.
+        cash = max(0, value - _uncovered_debt(ctx, ctx.sender.id, series.currency))
+    if value:
         ctx.move(series.id, face, (account, "free"), (account, "pledged"))
+    if cash:
         ctx.mint(body.cash_account, series.currency, cash)
     ctx.note("drawn", cash)
     ctx.note("debt", _add_debt(ctx, ctx.sender.id, series.currency, cash))
@@ -172,9 +178,7 @@ def repay_from_redemption(ctx: TxContext, series: Series, account: str, proceeds
     """Use the ``proceeds`` of a redeemed pledge, which its owner has just received, to repay the
     debt that the owner's other pledges don't cover."""
     owner = ctx.existing((ACCOUNT, account)).owner
-    debt = ctx.get((DEBT, owner, series.currency)) or 0
-    cover = sum(pledge.value for pledge in _pledges(ctx, owner, series.currency))
-    cash = min(proceeds, debt - cover)
+    cash = min(proceeds, _uncovered_debt(ctx, owner, series.currency))
     if cash > 0:
         ctx.burn(income_account(ctx, account), series.currency, cash)
         _add_debt(ctx, owner, series.currency, -cash)
@@ -204,6 +208,13 @@ def _pledges(ctx: TxContext, bank: str, currency: str) -> Iterator[_Pledge]:
             for account in accounts:
                 if face := ctx.balance(account, id_).pledged:
                     yield _Pledge(account, series, face, _lending_rate(ctx, id_))
+
+
+def _uncovered_debt(ctx: TxContext, bank: str, currency: str) -> int:
+    """The part of a bank's debt that exceeds the lending value of its pledges."""
+    debt = ctx.get((DEBT, bank, currency)) or 0
+    cover = sum(pledge.value for pledge in _pledges(ctx, bank, currency))
+    return max(0, debt - cover)
 
 
 def _release_pledges(ctx: TxContext, body: CreditRepay, debt: int) -> None:

@@ -133,6 +133,21 @@ def test_higher_haircut_frees_nothing_until_the_debt_is_covered(desk):
     assert position(desk) == (900, 900, 1000, 0)
 
 
+@pytest.mark.parametrize(
+    ("version", "value", "debt"), [(13, 50, 1350), (13, 0, 900), (13, 120, 1800), (12, 50, 1800)]
+)
+def test_draw_first_secures_the_debt_that_a_revalued_pledge_leaves_uncovered(version, value, debt):
+    desk = TracedDesk(replace(MARKET, rules_version=version))
+    desk.open_day()
+    for series in "AB":
+        set_terms(desk, series, 10)
+    draw(desk, "A")
+    set_terms(desk, "A", 10, value_e4=value * 10_000)
+    assert draw(desk, "B") == "OK"
+    assert position(desk) == (debt, debt, 1000, 1000)
+    assert desk.violations() == {}
+
+
 def test_invalid_terms_draws_and_repayments_are_refused(desk):
     assert set_terms(desk, "PKR", 0) == draw(desk, "unknown") == "E_TERMS"
     assert draw(desk, face=150) == "E_DENOM"
