@@ -76,9 +76,6 @@ class ChainNow(NamedTuple):
     consensus: Callable[[], tuple[Scenario, Committee]] | None = None
     """Returns the scenario with which the chain began, and its newest committee. Only a
     SETTINGS_UPDATE needs them."""
-    country: str | None = None
-    """The country of a new party whose PARTY_REGISTER states none. None leaves the ledger's own
-    default, which is Pakistan in every market."""
 
 
 def _chain_now(folder: Folder | ChainNow) -> ChainNow:
@@ -92,7 +89,6 @@ def _chain_now(folder: Folder | ChainNow) -> ChainNow:
         folder.began_us,
         lambda name: intents().holder(name),
         lambda: (folder.scenario, folder.committee),
-        _home_country(folder.spec.genesis),
     )
 
 
@@ -160,8 +156,8 @@ def order_of(folder: Folder | ChainNow, type_name: str, body: Any, reference: An
         return Order(signed.operation, signed.reference, written, (), relative)
     if type_name == "PRICE_FIX" and not (reference and chain.earlier_use(reference)):
         _refuse_misnamed_metal(genesis, str(fields.get("metal")))
-    if type_name == "PARTY_REGISTER" and chain.country:
-        fields = {"country": chain.country, **fields}
+    if type_name == "PARTY_REGISTER":  # The ledger's own default is Pakistan in every market.
+        fields = {"country": _home_country(genesis), **fields}
     tokens = token_decimals(genesis)
     operation = _encode(type_name, fields, genesis.rules_version, tokens, chain, warnings)
     if reference and len(operation) > MAX_OPERATION_BYTES - _REFERENCE_BYTES:

@@ -68,7 +68,7 @@ class PartyRegister(Body, frozen=True, kw_only=True, tag="PARTY_REGISTER"):
     country: Annotated[str, msgspec.Meta(pattern="^[A-Z]{2}$")] = "PK"
     """The ISO 3166 code of the party's residence, which a series' rules and taxes refer to.
     If it is left out, a script states ``genesis.country`` or else ZZ (unknown), and
-    ``chainsim submit`` the country of the central bank."""
+    ``submit`` the country of the central bank."""
     verified: bool = True
     """Whether the sender vouches for the party's identity. If not, the party can't send or receive
     assets until it has an ``identity`` claim (CLAIM_ADD)."""
