@@ -104,8 +104,8 @@ class Seats(GivesHints):
                 described["halt"]["validators"],
                 described["fork"]["validators"],
             )
-            hours = (down and down.hours_per_year, down and bool(down.failover_problem))
-            rows.append((name, *sizes, *hours))
+            at_least = down and bool(down.failover_problem or down.recurring_hours_per_year)
+            rows.append((name, *sizes, down and down.hours_per_year, at_least))
         sized = ("set", "validators", "quorum", "to_halt", "to_fork")
         return Table.of((*sized, "downtime_hours_per_year", "at_least"), rows)
 

@@ -36,13 +36,7 @@ def downtime_view(downtime: Downtime, leader_count: int) -> RenderableType:
     ``leader_count`` is the number of validators that may lead."""
     table = borderless_table("what", ">time", "detail", header=False)
     table.columns[0].no_wrap = table.columns[1].no_wrap = True
-    total = length(downtime.hours_per_year)
-    counted = downtime.counted_hours_per_year
-    available = f"{_availability(downtime.hours_per_year / (counted or 1))} available"
-    available += " in opening hours" if counted < YEAR_HOURS else ""
-    if downtime.failover_problem:
-        total, available = f"over {total}", f"at most {available}"
-    table.add_row("downtime per year", total, available)
+    table.add_row(*_total_row(downtime))
     for row in _quorum_rows(downtime.no_quorum):
         table.add_row(*row)
     if hours := downtime.no_leader_hours_per_year:
@@ -69,6 +63,20 @@ def assumptions_view(reports: Iterable[Downtime]) -> RenderableType:
     lines = capped(lines, MAX_RATES, "and {:,} more pairs of times; --json lists them")
     lines += dict.fromkeys(line for report in reports for line in report.assumptions)
     return section("assumptions", Text("\n".join(lines)))
+
+
+def _total_row(downtime: Downtime) -> tuple[str, str, str]:
+    """The row of the total. It is a range if the service stops at each turn of a failed leader."""
+    hours, counted = downtime.hours_per_year, downtime.counted_hours_per_year
+    total, share = length(hours), _availability(hours / (counted or 1))
+    if downtime.recurring_hours_per_year:
+        upper_hours = min(counted, hours + downtime.recurring_hours_per_year)
+        total = f"{total} to {length(upper_hours)}"
+        share = f"{_availability(upper_hours / counted)} to {share}"
+    if downtime.failover_problem:
+        total, share = f"over {total}", f"at most {share}"
+    when = " in opening hours" if counted < YEAR_HOURS else ""
+    return "downtime per year", total, f"{share} available{when}"
 
 
 def _quorum_rows(quorum: NoQuorum) -> Iterator[tuple[str, str, str]]:
@@ -123,7 +131,7 @@ def _failover_rows(downtime: Downtime, leader_count: int) -> Iterator[tuple[str,
         )
     if downtime.rotating_leader:
         detail = (
-            "not in the total: a validator that may lead is down, and the gap recurs at each of "
+            "in the upper total: a validator that may lead is down, and the gap recurs at each of "
             f"its turns, which is 1 turn in {leader_count}"
         )
         yield "degraded per year", length(downtime.degraded_hours_per_year), detail

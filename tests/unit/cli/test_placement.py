@@ -105,6 +105,15 @@ def test_downtime_expectation_uses_exactly_the_figure_that_the_seats_command_rep
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_seats_gives_a_range_of_downtime_only_if_a_dead_leader_keeps_its_turns(protocol) -> None:
+    seats = api.seats(NETWORK, {"consensus.protocol": protocol})
+    downtime = seats.downtime["current"]
+    assert downtime.recurring_hours_per_year == pytest.approx(32 * (protocol == "qbft"), abs=0.5)
+    assert seats.table["at_least"] == [protocol == "qbft"]
+
+
+@pytest.mark.slow
 def test_downtime_expectation_under_qbft_allows_for_every_turn_of_a_dead_leader() -> None:
     """Each of the four cities is down for 8 h a year, in which the quorum mostly survives."""
     qbft = {"consensus.protocol": "qbft"}

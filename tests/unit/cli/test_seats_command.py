@@ -1,6 +1,7 @@
 """``chainsim seats``: coalitions and downtime per year, before and after a change."""
 
 import json
+import re
 from pathlib import Path
 from typing import Any
 
@@ -136,6 +137,7 @@ def test_text_names_contributors_assumptions_and_unused_overrides(
     overrides = [word for setting in (*settings, unused) for word in ("--set", setting)]
     done = chainsim("seats", small, *overrides, COLUMNS="200")
     assert "any 2 validators (most often v2)" in done.stdout
+    assert re.search(r"downtime per year +[\d.]+ h to [\d.]+ d ", done.stdout)
     assert "degraded per year" in done.stdout
     assert "1 turn in 4" in done.stdout
     assert "No city or owner has failure times." in done.stdout

@@ -114,9 +114,10 @@ class Downtime(msgspec.Struct, frozen=True, kw_only=True):
     """The expected downtime of a validator set in a year of 365 days."""
 
     hours_per_year: float
-    """The time without a quorum or a leader, plus the recovery and the measured failover time."""
+    """The time without a quorum or a leader, plus the recovery and the measured failover time.
+    With a ``rotating_leader``, up to all of the degraded time comes on top."""
     availability: float
-    """The share of time without downtime."""
+    """The share of time outside ``hours_per_year``."""
     no_quorum: NoQuorum
     """The time without a quorum, and its causes."""
     failover_hours_per_year: float | None
@@ -126,8 +127,7 @@ class Downtime(msgspec.Struct, frozen=True, kw_only=True):
     failover_problem: str
     """Empty, or the reason why a gap is unknown, and the total only a lower bound."""
     degraded_hours_per_year: float
-    """The time with a quorum in which some, but not all, of the validators that may lead are down.
-    It is not downtime."""
+    """The time with a quorum in which some, but not all, of the possible leaders are down."""
     rotating_leader: bool
     """Whether the lead moves with every block, so that gaps recur during the degraded time."""
     units: tuple[Unit, ...]
@@ -145,6 +145,12 @@ class Downtime(msgspec.Struct, frozen=True, kw_only=True):
     first."""
     no_leader_hours_per_year: float = 0.0
     """The time in which a quorum is up, but no validator of ``consensus.leaders``."""
+
+    @property
+    def recurring_hours_per_year(self) -> float:
+        """The time in which the service stops at each turn of a failed leader. How much of it is
+        downtime depends on the load: a busy network reaches the next such turn almost at once."""
+        return self.degraded_hours_per_year if self.rotating_leader else 0.0
 
 
 def no_quorum(
@@ -301,8 +307,8 @@ def within_hours(year: Downtime, text: str, hours_per_day: float, days: int) -> 
 def _assumptions(units: Sequence[Unit], *, rotating: bool, climbs: bool) -> tuple[str, ...]:
     absent = [kind for kind in ("validator", "city", "owner") if all(u.kind != kind for u in units)]
     leaders = (
-        "The leaders take turns, so each failure of one that leaves a quorum counts as one "
-        "failover. The gaps at its later turns are not in the total."
+        "The leaders take turns. The lower total counts one failover for each failure of one that "
+        "leaves a quorum. The upper total, which a busy network approaches, adds all degraded time."
         if rotating
         else "A leader stays until it fails."
     )

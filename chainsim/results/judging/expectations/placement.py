@@ -101,7 +101,7 @@ def judge_downtime_bound(downtime: Downtime, bound_us: int) -> ExpectationLine:
     largest, name = max(parts)
     if largest:
         got += f", of which {length(largest)} from {name}"
-    recurring = downtime.degraded_hours_per_year if downtime.rotating_leader else 0.0
+    recurring = downtime.recurring_hours_per_year
     if recurring:
         got += f", and up to {length(recurring)} more in the turns of failed leaders"
     if downtime.failover_problem:
