@@ -28,7 +28,7 @@ from chainsim.api.findings import Observer
 from chainsim.api.loading import Source
 from chainsim.api.results import Sweep, Variation, VariationInterrupted
 from chainsim.api.run import load, open_run, run
-from chainsim.api.stress import Options, StressJob, StressTest
+from chainsim.api.stress import Options, StressJob, StressTest, states_expectation
 from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
 from chainsim.api.values import Settings, as_text, plain, settings_as_overrides
 from chainsim.explore.sweep.executors import require_importable
@@ -202,16 +202,18 @@ def stress(
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     varied = {path: _choices_by_text(path, choices) for path, choices in (vary or {}).items()}
     given = {f"{path}={text}": value for path in varied for text, value in varied[path].items()}
+    overrides = tuple(settings_as_overrides(settings))
+    texts = [(path, list(choices)) for path, choices in varied.items()]
     options = Options(
         scenario=loading.argument_for(scenario),
-        overrides=tuple(settings_as_overrides(settings)),
-        varied=[(path, list(choices)) for path, choices in varied.items()],
+        overrides=overrides,
+        varied=texts,
         targets=tuple(targets.split(",") if isinstance(targets, str) else targets),
         length_us=duration_us("for_", for_),
         step_us=duration_us("every", every),
         seeds=whole_number("seeds", seeds, MAX_VARIED_SEEDS),
         rank=rank,
-        full=full,
+        full=full or states_expectation(overrides, texts),
     )
     read: list[FileSummary | str] = []
     notes: list[str] = []

@@ -61,6 +61,18 @@ class Options(msgspec.Struct, frozen=True, kw_only=True):
     full: bool
 
 
+def states_expectation(overrides: Point, varied: Varied) -> bool:
+    """Whether the user gives the test itself an expectation. That one is about the outages, unlike
+    a scenario's own, so every outage must run in full to be judged by it."""
+    settings = [parse_setting(text) for text in overrides]
+    settings += (parse_setting(f"{path}={value}") for path, values in varied for value in values)
+    # An empty table or list only removes expectations.
+    return any(
+        setting.field.partition(".")[0] == "expect" and setting.value not in ("{}", "[]")
+        for setting in settings
+    )
+
+
 class StressJob:
     """A prepared test. Raises ``Refused`` for a scenario or options that don't allow one."""
 

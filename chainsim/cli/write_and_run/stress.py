@@ -82,7 +82,8 @@ if TYPE_CHECKING:
 @click.option(
     "--strict",
     is_flag=True,
-    help="Fail if any outage misses an expectation; implies --full. --junit implies it.",
+    help="Fail if any outage misses an expectation; implies --full. "
+    "--junit and --set expect.KEY imply it.",
 )
 def command(
     scenario: str,
@@ -115,7 +116,7 @@ def command(
     starts.jsonl.
     """
     from chainsim.api import variation_export
-    from chainsim.api.stress import PAGE, RESUME, Options, StressJob
+    from chainsim.api.stress import PAGE, RESUME, Options, StressJob, states_expectation
     from chainsim.api.varying import rank_cells
     from chainsim.cli.common.junit_file import collect_junit_suites
     from chainsim.cli.common.progress import run_until_stopped
@@ -133,10 +134,12 @@ def command(
         on_fallback = None if jobs else output.note
         if jobs is None:
             jobs = available_cores() if where == LOCAL else 1
+        varied = varying.parse_vary_options(vary)
+        strict = strict or states_expectation(overrides, varied)
         chosen = Options(
             scenario=scenario,
             overrides=overrides,
-            varied=varying.parse_vary_options(vary),
+            varied=varied,
             targets=_parse_targets(targets),
             length_us=length_us,
             step_us=step_us,

@@ -21,6 +21,7 @@ pytestmark = pytest.mark.usefixtures("shared_runs")
 MINUTE_US = 60_000_000
 STRESS = ("stress", "market.toml", "--jobs", "1", "--set", RATE)
 SMALL = (*STRESS, "--targets", "city:north,birch", "--every", "6h")
+BOUND = 'expect.metric=[{name="value_held_up",op="<=",value="9000.00 EUR"}]'
 LOGGED = MARKET.partition('kind = "script"')[0] + 'kind = "log"\nqueue = true\nrows = "a.csv"\n'
 
 
@@ -132,13 +133,20 @@ def test_the_logs_of_two_dates_get_no_winner_but_a_critical_target_each(chainsim
 
 
 @pytest.mark.slow
-def test_an_expectation_fails_only_a_strict_test(chainsim):
-    bound = ("--set", 'expect.metric=[{name="value_held_up",op="<=",value="9000.00 EUR"}]')
-    assert chainsim(*SMALL, *bound).returncode == 0
-    assert chainsim(*SMALL, *bound, "--strict").returncode == 1
-    done = chainsim(*SMALL, *bound, "--junit", "out.xml")
+def test_an_expectation_of_the_file_fails_only_a_strict_test(chainsim):
+    Path("market.toml").write_text(f"{BOUND}\n{MARKET}")
+    assert chainsim(*SMALL).returncode == 0
+    assert chainsim(*SMALL, "--strict").returncode == 1
+    done = chainsim(*SMALL, "--junit", "out.xml")
     assert (done.returncode, "2 of 6 runs fail" in done.stderr) == (1, True)
     assert 'tests="6" failures="2" errors="0" skipped="0"' in Path("out.xml").read_text()
+
+
+@pytest.mark.slow
+def test_an_expectation_that_is_given_to_the_test_judges_every_outage(chainsim, tmp_path):
+    assert chainsim(*SMALL, "--set", BOUND).returncode == 1
+    test = api.stress(MARKET, [RATE, BOUND], targets=["birch"], every="6h", out=tmp_path)
+    assert "screened" not in test.table["verdict"]
 
 
 @pytest.mark.slow
