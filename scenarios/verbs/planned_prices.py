@@ -15,6 +15,7 @@ from bisect import bisect_right, insort
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from fractions import Fraction
 from operator import attrgetter, itemgetter
 from typing import Final, NamedTuple
 
@@ -22,7 +23,9 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.instruments.pricing import round_half_up
 from nodes.ledger.instruments.quotes import PriceE4, PriceQuote, price_on
+from nodes.ledger.issuance.offers import MAX_DEBT_PRICE_E4
 from nodes.ledger.outcomes.current_prices import CurrentPrices, priced_name
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import Series
@@ -105,12 +108,21 @@ class _Timeline:
             with suppress(VerbError):  # The error is reported when the verb is planned.
                 bodies = list(self._pricing_bodies(cause, series, moment))
                 is_fixed = is_fixed or bool(cause.fix)
+        elif cause.takes_current_price:
+            bodies = list(self._opening_at_current_price(cause.body, series))
         elif not (is_fixed and cause.is_daily):
             bodies = [cause.body]
         for body in bodies:
             if self._prices.note(body) == priced_name(series):
                 quote = self._prices.quote(series.id)
         self._standings.append(_Standing(moment, quote, is_fixed))
+
+    def _opening_at_current_price(self, opening: tx.Body, series: Series) -> Iterator[tx.Body]:
+        """Yield an offer's opening with the current price, unless the series has none."""
+        assert isinstance(opening, tx.OfferOpen)
+        if quote := self._prices.quote(series.id):
+            price_e4 = price_on(series, quote, opening.settlement_date, self._prices.closed)
+            yield replace(opening, price_e4=offer_price_e4(series, price_e4))
 
     def _pricing_bodies(self, verb: Verb, series: Series, moment: Moment) -> Iterator[tx.Body]:
         """Yield transactions that change a price as a ``fix`` or an ``issue`` does."""
@@ -127,6 +139,12 @@ class _Timeline:
             price_e4, face = stated_price_e4(verb.price, series, current_e4), tx.Money(series.id, 1)
             yield tx.OfferOpen(id="", amount=face, price_e4=price_e4, settlement_date=day)
             yield tx.OfferSettle(offer="")
+
+
+def offer_price_e4(series: Series, price_e4: PriceE4) -> int:
+    """The nearest price that an offer can state. An extreme yield can give one out of range."""
+    rounded_e4 = max(1, round_half_up(Fraction(price_e4)))
+    return rounded_e4 if series.metal else min(rounded_e4, MAX_DEBT_PRICE_E4)
 
 
 def _fixing(
@@ -298,7 +316,7 @@ class PlannedPrices:
         if name not in self._with_workloads:
             self._with_workloads.add(name)
             for step in self._surroundings.pricing_steps(series):
-                at_us, sender, body, _ = step
+                at_us, sender, body = step.at_us, step.sender, step.body
                 if not isinstance(body, tx.PriceFixing) or takes_fixing(at_us, sender, body.date):
                     timeline.add(_Event(Moment(at_us, at_us), series, step))
         return timeline

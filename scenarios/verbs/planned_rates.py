@@ -60,7 +60,7 @@ class PlannedRates:
         rates = [
             _Rate(Moment(0, 0), fix.rate_e4) for fix in fixings if (fix.currency or home) == home
         ]
-        for at_us, sender, body, is_daily in surroundings.rate_fixings():
+        for at_us, sender, body, is_daily, _ in surroundings.rate_fixings():
             if not isinstance(body, FxFixing) or (body.currency or home) != home:
                 continue
             if surroundings.takes_fixing(at_us, sender, body.date):

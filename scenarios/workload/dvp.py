@@ -1,13 +1,13 @@
 """The workload ``dvp``: random trades of a security against cash, by delivery versus payment."""
 
 from collections.abc import Iterator
-from decimal import Decimal
+from typing import Final
 
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.pricing import PER_100_E4
-from nodes.ledger.values.records import Series
+from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.errors import ScenarioError
 from scenarios.support.rng import Stream
 from scenarios.tables.genesis_spec import PartyId
@@ -16,7 +16,12 @@ from scenarios.values.units import Duration, Price, UnitError, ten_thousandths
 from scenarios.verbs.price_day import with_price_day
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
-from scenarios.workload.verbs import surroundings_of
+from scenarios.workload.trades import SPREAD
+from scenarios.workload.verbs import planner_after, surroundings_of
+
+_USUAL_LOWEST_E4: Final = 940_000
+_USUAL_HIGHEST_E4: Final = 980_000
+"""The bounds of the price that a workload omits, before rules version 13."""
 
 
 class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
@@ -38,10 +43,11 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
     """Each party's cash account: ``"cash"`` means ``PARTY/cash``."""
     units: int = 10
     """The largest trade, in units of the denomination."""
-    lowest: Price = Decimal(94)
-    """The lowest price per 100, with at most four decimals."""
-    highest: Price = Decimal(98)
-    """The highest price per 100, with at most four decimals."""
+    lowest: Price | None = None
+    """The lowest price per 100, with at most four decimals. Left out: 0.5 % below the current
+    price with accrued interest, or 94 before rules version 13."""
+    highest: Price | None = None
+    """The highest price. Left out: 0.5 % above the current one, or 98 before rules version 13."""
     step: Duration = 2_000_000
     """The time from proposal to acceptance, and from there to settlement."""
     deadline: Duration = 60_000_000
@@ -72,14 +78,28 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
     def _steps(self, context: Context) -> Iterator[Submission]:
         stream = context.stream("dvp")
         series = context.definitions()[self.series].series
-        surroundings = surroundings_of(context)
+        surroundings, prices = surroundings_of(context), None
+        if self._takes_current_price(context):
+            prices = planner_after(context, len(context.workloads)).prices
         for count, at_us in enumerate(self.arrival_times(context), 1):
             first = stream.below(len(self.between))
             # Any party but the seller.
             second = (first + 1 + stream.below(len(self.between) - 1)) % len(self.between)
             seller, buyer = self.between[first], self.between[second]
             name = fitted_id(self.series, f"/{context.index}/{count}")
-            proposal = self._proposal(name, seller, buyer, series, at_us, stream)
+            face = series.denomination * (1 + stream.below(self.units))
+            if prices is None:
+                cash = self._cash_within_bounds(series, face, stream)
+            else:
+                # The price is for the day of the acceptance, which decides who gets a coupon.
+                price_day = surroundings.date_at(at_us + self.step)
+                price_e4 = prices.at(series, at_us, price_day)
+                if price_e4 is None:  # A commodity trades only once it has a price.
+                    continue
+                cash = self._cash_near(
+                    surroundings.cost(series, face, price_e4, price_day), face, stream
+                )
+            proposal = self._proposal(name, seller, buyer, face, cash, at_us)
             proposal, day = with_price_day(surroundings, proposal, at_us + self.step)
             yield replace(Submission.of(at_us, seller, proposal), priced_on=day)
             cancelled = self.cancel_one_in and count % self.cancel_one_in == 0
@@ -91,12 +111,35 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
             end: tx.AnyBody = tx.DvpCancel(id=name) if cancelled else tx.DvpSettle(id=name)
             yield Submission.of(at_us + 2 * self.step, buyer, end)
 
-    def _proposal(
-        self, name: str, seller: str, buyer: str, series: Series, at_us: int, stream: Stream
-    ) -> tx.DvpPropose:
-        face = series.denomination * (1 + stream.below(self.units))
-        low, high = ten_thousandths(self.lowest), ten_thousandths(self.highest)
+    def _takes_current_price(self, context: Context) -> bool:
+        return context.genesis.rules.market_prices and None in (self.lowest, self.highest)
+
+    def _bounds_e4(self) -> tuple[int, int]:
+        """The bounds of a price that doesn't follow the current one. Raises ``UnitError``."""
+        low = _USUAL_LOWEST_E4 if self.lowest is None else ten_thousandths(self.lowest)
+        high = _USUAL_HIGHEST_E4 if self.highest is None else ten_thousandths(self.highest)
+        return low, high
+
+    def _cash_within_bounds(self, series: Series, face: int, stream: Stream) -> tx.Money:
+        low, high = self._bounds_e4()
         paid = face * (low + stream.below(high - low + 1)) // PER_100_E4
+        return tx.Money(series.currency, max(paid, 1))
+
+    def _cash_near(self, cost: tx.Money, face: int, stream: Stream) -> tx.Money:
+        """Draws the cash for ``face``, which has ``cost`` at the current price. A stated bound
+        holds even if the current price is beyond it."""
+        low, high = cost.amount - cost.amount // SPREAD, cost.amount + cost.amount // SPREAD
+        if self.lowest is not None:
+            low = face * ten_thousandths(self.lowest) // PER_100_E4
+            high = max(low, high)
+        if self.highest is not None:
+            high = face * ten_thousandths(self.highest) // PER_100_E4
+            low = min(low, high)
+        return tx.Money(cost.asset, min(max(stream.between(low, high), 1), MAX_AMOUNT))
+
+    def _proposal(
+        self, name: str, seller: str, buyer: str, face: int, cash: tx.Money, at_us: int
+    ) -> tx.DvpPropose:
         return tx.DvpPropose(
             id=name,
             counterparty=buyer,
@@ -108,7 +151,7 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
             payment=tx.Leg(
                 account_id(buyer, self.cash),
                 account_id(seller, self.cash),
-                tx.Money(series.currency, max(paid, 1)),
+                cash,
             ),
             deadline_us=at_us + self.deadline,
         )
@@ -131,10 +174,20 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
             yield ScenarioError("units", "expected a number of at least 1")
         if self.cancel_one_in < 0:
             yield ScenarioError("cancel_one_in", "expected a number of 0 or more")
+        yield from self._price_problems(context)
+
+    def _price_problems(self, context: Context) -> Iterator[ScenarioError]:
         try:
-            if not 0 < ten_thousandths(self.lowest) <= ten_thousandths(self.highest):
-                yield ScenarioError(
-                    "highest", "`lowest` must be above zero and no more than `highest`"
-                )
+            low, high = self._bounds_e4()
         except UnitError as error:
             yield ScenarioError("lowest", str(error))
+            return
+        is_current = self._takes_current_price(context)
+        if min(low, high) <= 0 or (low > high and not is_current):
+            yield ScenarioError("highest", "`lowest` must be above zero and no more than `highest`")
+        series = context.series(self.series)
+        if is_current and series and series.metal:
+            prices = planner_after(context, len(context.workloads)).prices
+            if prices.at(series, context.duration_us, series.issue_date) is None:
+                problem = f"{series.id} has no price; give the series a `price`"
+                yield ScenarioError("series", problem)

@@ -7,13 +7,13 @@ ten-thousandths. A *crowd* is a group of generated investors with numbered accou
 
 import datetime
 from collections.abc import Iterator
-from decimal import Decimal
 from typing import Annotated, Final, Literal
 
 import msgspec
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import commodity_unit
+from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.issuance.offers import MAX_DEBT_PRICE_E4
 from nodes.ledger.outcomes.current_prices import priced_name
 from nodes.ledger.rules import RuleSet
@@ -27,9 +27,8 @@ from scenarios.values.units import Duration, Money, Price, Time, UnitError, ten_
 from scenarios.verbs.surroundings import PricingStep
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
+from scenarios.workload.verbs import planner_after
 
-_PAR: Final = Decimal(100)
-"""The default price of 100; compared by identity, since metal must state its own price."""
 _MAX_METAL_PRICE_E4: Final = 10**14
 
 
@@ -53,8 +52,9 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     """The security or commodity that is sold or bought back."""
     amount: Money
     """The face value on offer, in the currency of the series, or like ``"1.000 GOLD"``."""
-    price: Price = _PAR
-    """The clean price per 100 of face value; for a commodity, the price of its unit."""
+    price: Price | None = None
+    """The clean price per 100 of face value; for a commodity, the price of its unit. Left out: the
+    current price at ``start``, or 100 for debt before rules version 13."""
     buyback: bool = False
     """Whether the issuer buys the series back. Holders then send TENDER, and the securities that
     the issuer buys are cancelled."""
@@ -90,6 +90,30 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     """The time from one OFFER_SETTLE to the next."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
+        price_e4 = self._price_e4(context)
+        assert price_e4 is not None, "checked by problems"
+        return self._steps(context, price_e4)
+
+    def _stated_price_e4(self) -> int:
+        return PER_100_E4 if self.price is None else ten_thousandths(self.price)
+
+    def _takes_current_price(self, context: Context) -> bool:
+        return self.price is None and context.genesis.rules.market_prices
+
+    def _price_e4(self, context: Context) -> int | None:
+        """The offer's price; None if it states none, and its commodity has none at ``start``."""
+        from scenarios.verbs.planned_prices import offer_price_e4
+
+        if not self._takes_current_price(context):
+            return self._stated_price_e4()
+        series, settlement = context.series(self.series), self._settlement(context)
+        assert series is not None, "checked by problems"
+        assert settlement is not None, "checked by problems"
+        prices = planner_after(context, len(context.workloads)).prices
+        current_e4 = prices.at(series, self.start, settlement[1])
+        return None if current_e4 is None else offer_price_e4(series, current_e4)
+
+    def _steps(self, context: Context, price_e4: int) -> Iterator[Submission]:
         series, sbp = context.series(self.series), context.sender("sbp")
         settlement, accounts = self._settlement(context), self._accounts(context)
         assert series is not None, "checked by problems"
@@ -97,7 +121,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         opening = tx.OfferOpen(
             id=f"offer-{context.index}",
             amount=tx.Money(series.id, parse_amount(self.amount).minor),
-            price_e4=ten_thousandths(self.price),
+            price_e4=price_e4,
             settlement_date=settlement[1],
             buyback=self.buyback,
             minimum=_optional_money(series, self.minimum),
@@ -148,8 +172,9 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
             yield Submission.of(at_us, sbp, paying, task=f"OFFER_SETTLE {opening.id}")
 
     def outline(self, context: Context) -> Iterator[Submission]:
-        """Yield only the offer's opening and its first OFFER_SETTLE."""
-        yield next(self.submissions(context))
+        """Yield only the offer's opening and its first OFFER_SETTLE. The current price depends on
+        this outline, so an offer that states no price has 100 here."""
+        yield next(self._steps(context, self._stated_price_e4()))
         if settlement := self._settlement(context):
             paying = tx.OfferSettle(offer=f"offer-{context.index}", limit=self.page)
             yield Submission.of(settlement[0] + self.settle_after, context.sender("sbp"), paying)
@@ -158,10 +183,13 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         offered = context.series(self.series) if is_fully_converted(self) else None
         if offered is None or priced_name(offered) != priced_name(series):
             return
-        if not any(self.problems(context)):
-            for step in self.outline(context):
-                if transaction := tx.decode(step.operation):
-                    yield PricingStep(step.at_us, step.party, transaction.body)
+        if any(self._field_problems(context)):
+            return
+        for step in self.outline(context):
+            if transaction := tx.decode(step.operation):
+                is_unpriced = step.type == "OFFER_OPEN" and self._takes_current_price(context)
+                body = transaction.body
+                yield PricingStep(step.at_us, step.party, body, takes_current_price=is_unpriced)
 
     def buyers(self, context: Context, series: str) -> Iterator[str]:
         if self.series == series and not self.buyback and is_fully_converted(self.accounts):
@@ -199,6 +227,14 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         return [day_us + self.settle_after + page * self.page_interval for page in range(count)]
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
+        errors = list(self._field_problems(context))
+        yield from errors
+        series = context.series(self.series)
+        if not errors and series and series.metal and self._price_e4(context) is None:
+            yield ScenarioError("price", f"{series.id} has no price at `start`; state one")
+
+    def _field_problems(self, context: Context) -> Iterator[ScenarioError]:
+        """The problems that show without the current price, which depends on valid offers."""
         genesis = context.genesis
         yield from context.role_problems("mof", "sbp")
         yield from context.series_problems("series", self.series, self.start)
@@ -219,7 +255,10 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
             yield ScenarioError("minter", "the minter has nothing to mint: add `deposit`")
         try:
             highest_e4 = _MAX_METAL_PRICE_E4 if metal else MAX_DEBT_PRICE_E4
-            if not 0 < ten_thousandths(self.price) <= highest_e4 or (metal and self.price is _PAR):
+            # A commodity has a current price only under newer rules, and in the home currency.
+            is_at_home = series is not None and series.currency == genesis.currency
+            must_state = metal and not (genesis.rules.market_prices and is_at_home)
+            if not 0 < self._stated_price_e4() <= highest_e4 or (must_state and self.price is None):
                 unit = commodity_unit(series.metal, series.unit) if series else ""
                 per = unit.removesuffix("s") or "100 of face value"
                 raise UnitError(f"expected a price above zero, per {per}")

@@ -133,6 +133,8 @@ def _with_funded_dvp(scenario: Scenario, own: Dvp | None) -> tuple[Scenario, Dvp
     workload = Dvp(
         rate=1, stop=0, series=bond.id, between=traders, securities=ACCOUNT, cash=ACCOUNT, units=1
     )
+    # Costs hardly depend on the price, and a stated one spares the plan a valuation of each trade.
+    workload = replace(workload, lowest=Decimal(94), highest=Decimal(98))
     if own:
         steps = ("step", "deadline", "cancel_one_in", "queue")
         workload = replace(workload, **{field: getattr(own, field) for field in steps})

@@ -376,3 +376,82 @@ def test_a_successor_starts_with_the_last_prices_of_its_predecessor(name):
     for series in ("GOLD", "BILL", "BOND"):
         # A genesis keeps four decimals of a price.
         assert abs(new.price_e4(series) - old.price_e4(series)) < 1, series
+
+
+# The workloads `dvp` and `offer`
+
+
+def dvp(series: str, **fields) -> dict:
+    traders = {"between": ["north", "south"], "securities": "cash", "cash": "cash", "units": 1}
+    times = {"rate": "1/s", "arrivals": "even", "start": "22s", "stop": "30s"}
+    return {"kind": "dvp", "series": series} | traders | times | fields
+
+
+def offer(series: str, **fields) -> dict:
+    terms = {"amount": AMOUNTS[series], "accounts": ["south/cash"], "start": "6s", "close": "15s"}
+    return {"kind": "offer", "series": series, "min_order": AMOUNTS[series]} | terms | fields
+
+
+def paid_per_100(document: dict) -> list[float]:
+    trades = planned(document, tx.DvpPropose)
+    return [100 * trade.payment.amount.amount / trade.delivery.amount.amount for trade in trades]
+
+
+@pytest.mark.parametrize(
+    ("stated", "lowest", "highest"),
+    [
+        ({}, 69.6, 70.4),
+        ({"lowest": 50}, 50, 70.4),
+        ({"lowest": 90}, 90, 90),
+        ({"highest": 60}, 60, 60),
+        ({"lowest": 94, "highest": 98}, 94, 98),
+    ],
+)
+def test_dvp_takes_the_bounds_that_it_omits_from_the_current_price(stated, lowest, highest):
+    document = market(fix("5s", "BOND", price=70), workload=(dvp("BOND", **stated),))
+    document["genesis"]["series"][2]["denomination"] = "1000 USD"
+    paid = paid_per_100(document)
+    assert lowest <= min(paid) <= max(paid) <= highest
+    assert min(paid) < lowest + (highest - lowest) / 2 or lowest == highest
+
+
+def test_dvp_pays_for_a_commodity_what_a_sale_pays():
+    steps = fix("5s", "GOLD", price="3000 USD"), sale("6s", "GOLD")
+    sold, *trades = planned(market(*steps, workload=(dvp("GOLD"),)), tx.DvpPropose)
+    per_unit = sold.payment.amount.amount / sold.delivery.amount.amount
+    assert trades
+    for trade in trades:
+        cost = per_unit * trade.delivery.amount.amount
+        assert trade.payment.amount.amount == pytest.approx(cost, rel=0.005)
+
+
+@pytest.mark.parametrize(
+    ("series", "stated", "price"), [("BOND", {}, 70), ("GOLD", {}, 70), ("BOND", {"price": 99}, 99)]
+)
+def test_an_offer_without_a_price_opens_at_the_current_price(series, stated, price):
+    loads = DAYS, offer(series, **stated)
+    (opening,) = planned(market(fix("5s", series, price=70), workload=loads), tx.OfferOpen)
+    assert opening.price_e4 == price * 10_000
+
+
+def test_an_offer_sets_the_price_at_which_it_opened_when_it_delivers():
+    steps = fix("5s", "BILL", price=97), fix("10s", "BILL", price=90), sale("30s", "BILL")
+    document = market(*steps, workload=(DAYS, offer("BILL")))
+    (opening,) = planned(document, tx.OfferOpen)
+    assert [round(opening.price_e4, -2)] == [round(cents, -2) for cents in cents_paid(document)]
+    assert opening.price_e4 == pytest.approx(bill_cents(97, 90), abs=1)
+
+
+def test_before_rules_13_dvp_and_offer_keep_their_usual_prices():
+    document = market(workload=(DAYS, offer("BOND"), dvp("BOND")), rules_version=12)
+    document["genesis"]["series"][2]["price"] = 70
+    assert planned(document, tx.OfferOpen)[0].price_e4 == 1_000_000
+    assert all(94 <= paid <= 98 for paid in paid_per_100(document))
+
+
+@pytest.mark.parametrize("workload", [dvp("GOLD"), offer("GOLD")])
+def test_a_commodity_that_has_no_price_is_not_traded_at_an_invented_one(workload):
+    document = market(workload=(DAYS, workload))
+    del document["genesis"]["series"][0]["price"]
+    with pytest.raises(Refused, match="GOLD has no price"):
+        load(document)

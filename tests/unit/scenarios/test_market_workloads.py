@@ -101,7 +101,7 @@ class TestDvp:
 
     def test_trade_sizes_and_prices_stay_within_their_bounds(self) -> None:
         unit = 10_000_000
-        for submission in plan(load_text(BASE + TRADES)):
+        for submission in plan(load_text(BASE + TRADES + "lowest = 94\nhighest = 98")):
             transaction = decode(submission.operation)
             assert transaction is not None
             body = transaction.body
@@ -161,7 +161,7 @@ def test_crowd_expands_to_numbered_funded_accounts() -> None:
         (CROWD.replace("count = 12\n", ""), "genesis.crowds[0].count: missing for the new crowd"),
         (TRADES.replace("bank-a", "bank-c"), 'workload[0].between[2]: "bank-c" has no account'),
         (TRADES.replace("PIB-5Y", "PIB-6Y"), 'workload[0].series: unknown series "PIB-6Y'),
-        (TRADES + "lowest = 99", "workload[0].highest: `lowest` must be above zero"),
+        (TRADES + "lowest = 99\nhighest = 98", "workload[0].highest: `lowest` must be above zero"),
         (GOLD.replace('"gold"', '"GOLD"').replace('"0.500 GOLD"', "0"), "workload[0].mint"),
         (GOLD.replace('series = "GOLD"', 'series = "GOLD-B"'), "workload[0].series: unknown comm"),
         (
