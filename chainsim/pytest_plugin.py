@@ -292,7 +292,8 @@ def pytest_runtest_makereport(
 
             saved = clusters or used_clusters.last()  # by a test that takes no fixture
             report.sections.extend(
-                ("chainsim", kept_runs.kept(saved_cluster)) for saved_cluster in saved
+                ("chainsim", kept_runs.kept(saved_cluster, call.excinfo.value))
+                for saved_cluster in saved
             )
     return report
 

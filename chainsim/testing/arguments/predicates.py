@@ -5,9 +5,9 @@ A predicate is a function of the test, such as the lambda in ``c.run_until(lambd
 example because it returns a generator.
 """
 
+import inspect
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from pathlib import Path
-from typing import Any
 
 from chainsim.support.stopping import is_from_signal_handler
 from chainsim.testing.errors import WrongUse
@@ -30,9 +30,10 @@ class Predicates:
         """Whether an exception is being held back."""
         return self._error is not None
 
-    def answer(self, predicate: Callable[[Any], object], cluster: object) -> object:
-        """Return ``predicate(cluster)``, or raise ``WrongUse`` if it is true by mistake."""
-        answer = predicate(cluster)
+    def answer(self, predicate: Callable[..., object], cluster: object) -> object:
+        """Call ``predicate``, with the cluster if it has a parameter. Raises ``WrongUse`` if the
+        answer is true by mistake."""
+        answer = predicate() if _takes_no_argument(predicate) else predicate(cluster)
         if isinstance(answer, Coroutine):
             answer.close()  # avoids Python's own warning that it was never awaited
         refuse_if_always_true(predicate, answer)
@@ -69,6 +70,15 @@ class Predicates:
         """Raise ``WrongUse`` if a predicate is running. Methods that change a cluster call this."""
         if self._is_evaluating:
             raise WrongUse("a predicate may only read the cluster: move this call into the test")
+
+
+def _takes_no_argument(function: object) -> bool:
+    # This runs after each event, for which ``inspect.signature`` is too slow.
+    code = getattr(function, "__code__", None)
+    if code is None or code.co_flags & inspect.CO_VARARGS:
+        return False
+    bound_arguments = 1 if inspect.ismethod(function) else 0
+    return bool(code.co_argcount == bound_arguments)
 
 
 def refuse_if_always_true(function: object, answer: object) -> None:

@@ -15,6 +15,7 @@ from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted
 from chainsim.support.output_files import write_file
 from chainsim.support.text.quantities import seconds
+from chainsim.testing.errors import WrongUse
 from chainsim.users_protocols.external import hash_seed
 from chainsim.users_protocols.external.child import ChildFailure
 from chainsim.users_protocols.external.commands import exec_flag
@@ -32,6 +33,8 @@ LONGEST_S: Final = 60.0
 SETTLING_US: Final = 10_000_000
 """How much virtual time the saved run may go on after the point where the test ended. If the test
 left a fault active, the run could otherwise wait for hours for the verdict on liveness."""
+_MISTAKES: Final = (AttributeError, LookupError, NameError, TypeError, WrongUse)
+"""The exceptions that show a mistake in the test's own code."""
 
 
 class Savable(Protocol):
@@ -47,13 +50,15 @@ class Savable(Protocol):
     def reproduces(self) -> bool: ...  # whether ``scenario`` repeats the test's run exactly
 
 
-def kept(cluster: Savable) -> str:
+def kept(cluster: Savable, failure: BaseException | None = None) -> str:
     """Re-run a cluster into a run folder, and return the replay instructions. Never raises, so that
-    the test's own failure stays visible."""
+    the test's own ``failure`` stays visible."""
     try:
         scenario = cluster.scenario
         root = protocol_code_folder(scenario.consensus.protocol)
-        return save_interrupted(scenario, root) if cluster.cut_short else _run_again(cluster, root)
+        if cluster.cut_short:
+            return save_interrupted(scenario, root)
+        return _run_again(cluster, root, has_mistake=isinstance(failure, _MISTAKES))
     except Exception as error:
         return f"The run couldn't be saved: {type(error).__name__}: {error}"
 
@@ -70,7 +75,7 @@ def save_interrupted(scenario: Scenario, code: str) -> str:
     return f"{command}\nSeed {scenario.seed}: cut short, so nothing was judged."
 
 
-def _run_again(cluster: Savable, code: str) -> str:
+def _run_again(cluster: Savable, code: str, *, has_mistake: bool) -> str:
     """Run the cluster's scenario into a run folder; return the replay command and the verdict."""
     from chainsim.runs.folder_writing.recorded import RunFailed, run_recorded
     from chainsim.runs.follow_ups.needs import for_scenario
@@ -98,7 +103,8 @@ def _run_again(cluster: Savable, code: str) -> str:
         return f"The run is in {summary.run_dir}, but its replay would judge the limit differently."
     warning = _divergence_warning(cluster, summary)
     command = _replay_command(summary.run_dir, cluster.scenario, code)
-    return f"{command}\n{_verdict(summary, cluster.failed_invariants)}{warning}"
+    verdict = _verdict(summary, cluster.failed_invariants, has_mistake=has_mistake)
+    return f"{command}\n{verdict}{warning}"
 
 
 def _replay_command(folder: str | Path, scenario: Scenario, code: str) -> str:
@@ -107,12 +113,15 @@ def _replay_command(folder: str | Path, scenario: Scenario, code: str) -> str:
     return f"{variables}python -m chainsim replay {run}{exec_flag(scenario.consensus.protocol)}"
 
 
-def _verdict(summary: RunSummary, failed_invariants: list[str]) -> str:
+def _verdict(summary: RunSummary, failed_invariants: list[str], *, has_mistake: bool) -> str:
     length = seconds(summary.virtual_time_us)
     head = f"Seed {summary.seed}, {length}, digest {summary.digest[:16]}: "
     # Without quotes, the name of the check `sometimes` would read as the ordinary word.
     names = {"sometimes": "the check `sometimes`"}
-    broken = [names.get(check.name, check.name) for check in summary.checks if not check.ok]
+    failed = [check for check in summary.checks if not check.ok]
+    if has_mistake:  # The test never came to heal its faults, so a stall says nothing.
+        failed = [check for check in failed if check.kind != "liveness"]
+    broken = [names.get(check.name, check.name) for check in failed]
     broken += [
         expected.title
         for expected in summary.expectations
@@ -120,7 +129,8 @@ def _verdict(summary: RunSummary, failed_invariants: list[str]) -> str:
     ]
     for name in dict.fromkeys(failed_invariants):
         broken.append(f"the invariant {name}, which only the test checks")
-    verdict = f"breaks {', '.join(broken)}." if broken else "no property is broken."
+    otherwise = "an error ended the test early." if has_mistake else "no property is broken."
+    verdict = f"breaks {', '.join(broken)}." if broken else otherwise
     stopped = " It was stopped with work left." if summary.ended == "interrupted" else ""
     return head + verdict + stopped
 

@@ -85,7 +85,7 @@ class TimeOperations(Readings, ABC):
 
     def run_until(
         self,
-        event: str | Callable[[Self], bool],
+        event: str | Callable[[Self], bool] | Callable[[], bool],
         *,
         node: str | None = None,
         view: int | None = None,
@@ -134,7 +134,7 @@ class TimeOperations(Readings, ABC):
             error.add_note(f'"{event}" occurs at a client. For a validator, wait for "executed".')
         raise error
 
-    def _run_to_condition(self, condition: Callable[[Self], bool], within_us: int) -> None:
+    def _run_to_condition(self, condition: Callable[..., bool], within_us: int) -> None:
         """Run until ``condition`` holds. It is tested at each record and after each event."""
         require_function(condition)
         until_us = self.now_us + within_us

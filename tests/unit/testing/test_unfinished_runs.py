@@ -59,3 +59,22 @@ def test_saved_run_of_a_test_with_an_unhealed_fault_stops_soon_after_the_test(
     kit.submit("a")
     kit.run_for("1s")
     assert kept_runs.kept(kit).endswith("no property is broken. It was stopped with work left.")
+
+
+def test_mistake_in_a_test_during_a_partition_is_no_violation_of_liveness(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    kit = cluster(n=4)
+    kit.partition(["r0", "r1"], ["r2", "r3"])
+    kit.submit("a")
+    kit.run_for("5s")
+    assert "breaks liveness" in kept_runs.kept(kit, AssertionError())
+    assert "liveness" not in kept_runs.kept(kit, AttributeError())
+
+
+def test_condition_without_parameters_ends_the_wait() -> None:
+    kit = cluster(n=4)
+    kit.submit("a")
+    kit.run_until(lambda: bool(kit.history("r1")))
+    assert kit.history("r1") == ("a",)
