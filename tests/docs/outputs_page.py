@@ -37,7 +37,7 @@ def run_files() -> str:
     """Each constant that names a file or folder of a run, with its docstring."""
     files = []
     for name, value in vars(run_folder).items():
-        if name.isupper() and isinstance(value, str) and name != "LAST":
+        if name.isupper() and isinstance(value, str) and not value.startswith("@"):
             files.append((f"`{value}`", as_text(docstring_below(run_folder, name))))
     return table(("file", "content"), files)
 

@@ -18,9 +18,7 @@ if TYPE_CHECKING:
 
 
 @click.command("compare")
-@click.argument(
-    "runs", metavar="RUN RUN...", nargs=-1, required=True, shell_complete=options.complete_run
-)
+@click.argument("runs", metavar="[RUN]...", nargs=-1, shell_complete=options.complete_run)
 @click.option("--all", "everything", is_flag=True, help="Show equal values and all details too.")
 @click.option(
     "--label",
@@ -41,12 +39,14 @@ def command(
 ) -> int:
     """Show the differences between recorded runs.
 
-    Each RUN is a path, a unique prefix of a name in runs/, or @last. If @last is given, prefixes
-    don't match that run. Nothing is executed. Traces of the same scenario are compared up to the
-    first milestone that differs. Exits with 0 if the runs are equal, otherwise with 1.
+    Each RUN is a path, a unique prefix of a name in runs/, @prev, or @last (the default). A single
+    run is compared with the one before it. If @last is given, prefixes don't match that run.
+    Nothing is executed. Traces of the same scenario are compared up to the first milestone that
+    differs. Exits with 0 if the runs are equal, otherwise with 1.
     """
     if len(runs) < 2:
-        raise Refused("compare takes two runs or more")
+        later = run_folder.find(runs[0] if runs else run_folder.LAST)
+        runs = tuple(map(run_folder.as_path_argument, (run_folder.run_before(later), later)))
     if labels and len(labels) != len(runs):
         raise Refused(f"got {len(labels)} labels for {len(runs)} runs: give one --label per run")
     if len(set(labels)) < len(labels):

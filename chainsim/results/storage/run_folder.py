@@ -52,6 +52,7 @@ PERFETTO: Final = "perfetto.json"
 """Written by ``chainsim report --format perfetto``; its times are virtual microseconds."""
 
 LAST: Final = "@last"
+PREVIOUS: Final = "@prev"
 DIGEST_DIGITS: Final = 8
 
 FORMAT: Final = 1
@@ -68,7 +69,8 @@ def run_name(scenario: str, seed: int, digest: str) -> str:
 
 
 def find(argument: str, runs: Path = RUNS, taken: Collection[Path] = ()) -> Path:
-    """Finds a run's folder from a user's argument: a path, a prefix of its name, or ``@last``.
+    """Finds a run's folder from a user's argument: a path, a prefix of its name, ``@last`` or
+    ``@prev``.
 
     A prefix avoids the folders in ``taken``, which other arguments have selected, if it matches any
     other. If it matches only repetitions of one run, it selects the newest.
@@ -93,6 +95,19 @@ def means_last_run(argument: str, runs: Path = RUNS) -> bool:
         if any(name.startswith(argument) for name in finished_run_names(runs)):
             return False
     return not os.path.lexists(argument)
+
+
+def run_before(folder: Path) -> Path:
+    """The run beside ``folder`` that finished just before it. Raises ``RunNotFound``."""
+    try:
+        end = _finished_at(folder)
+        beside = (folder.parent / name for name in finished_run_names(folder.parent))
+        earlier = [run for run in beside if _finished_at(run) < end]
+        if earlier:
+            return max(earlier, key=_finished_at)
+    except OSError as error:
+        raise RunNotFound(f"can't read {error.filename}: {error.strerror}") from error
+    raise RunNotFound(f"there is no run before {folder.as_posix()}")
 
 
 def is_node_folder(path: Path) -> bool:
@@ -141,6 +156,8 @@ def _refuse_newer_format(folder: Path) -> None:
 def _find_run_folder(argument: str, runs: Path, taken: Collection[Path]) -> Path:
     if means_last_run(argument, runs):
         return _newest_run(runs)
+    if argument == PREVIOUS:
+        return run_before(_newest_run(runs))
     as_path = Path(argument)
     if as_path.is_dir() and (as_path / SCENARIO).is_file():
         return as_path

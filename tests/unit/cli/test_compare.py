@@ -193,10 +193,20 @@ def test_compare_html_has_full_digests_and_marks_differing_rows(
     assert '<tr class="" data-row="run seed">' in html
 
 
+def test_fewer_than_two_runs_are_compared_with_the_run_before(
+    chainsim: Chainsim, runs: list[str]
+) -> None:
+    def compared(*arguments: str) -> object:
+        return json.loads(chainsim("compare", *arguments, "--json").stdout)["runs"]
+
+    assert compared() == compared("@prev", "@last") == compared(runs[1], runs[2])
+    assert compared(runs[1]) == compared(runs[0], runs[1])
+    assert chainsim("compare", runs[0]).returncode == 2
+
+
 @pytest.mark.parametrize(
     ("arguments", "complaint"),
     [
-        (["@last"], "two runs or more"),
         (["@last", "nothing"], 'run "nothing" was not found'),
         (["@last", "@last", "-o", "no/such.html"], "can't write no/such.html"),
     ],
