@@ -120,10 +120,10 @@ class Converter:
         validation can continue."""
         errors_before = len(self.errors)
         known = _fields_by_name(cls)
-        for key, given in table.items():
-            if key not in known and key != skip:
-                valid = {*known, *(() if path else self._removed_fields)}
-                remedy = remedies.for_unknown_key(key, given, valid, self._homes)
+        unknown = {key: given for key, given in table.items() if key not in known and key != skip}
+        if unknown:
+            valid = {*known, *(() if path else self._removed_fields)}
+            for key, remedy in remedies.for_unknown_keys(unknown, valid, self._homes):
                 self.reject(join(path, key), f"unknown field{remedy}")
         values: dict[str, Any] = {}
         prefix = f"{path}." if path else ""

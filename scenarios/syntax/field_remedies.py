@@ -5,7 +5,7 @@ Each ``for_`` function returns the end of an error message, beginning with "; ",
 """
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from decimal import Decimal
 from typing import Any, Final, get_args
 
@@ -42,16 +42,30 @@ def tables_by_field(root: inspect.StructType) -> Homes:
     return homes
 
 
-def for_unknown_key(key: str, value: Any, known: Collection[str], homes: Homes) -> str:
-    """Name the table in which ``key`` belongs, and its right spelling or all ``known`` fields."""
-    hint = typo_hint(key, known) or f"; known: {', '.join(sorted(known))}"
-    if "" in homes.get(key, ()):
-        return f"; for the top-level {key}, move the line above the first [header]{hint}"
-    if key in homes:
-        return f"; {key} is a field of {' and '.join(f'[{home}]' for home in homes[key])}{hint}"
-    if isinstance(value, dict) and len(value.keys() & known) > 1:
-        return "; remove this header, and write its keys one level up"
-    return hint
+def for_unknown_keys(
+    unknown: Mapping[str, Any], known: Collection[str], homes: Homes
+) -> Iterator[tuple[str, str]]:
+    """Yield each ``unknown`` key of one table with its advice: the table in which it belongs, and
+    its right spelling or the ``known`` fields. These may be many, so they are listed only once."""
+    listing = f"; known: {', '.join(sorted(known))}"
+    for key, value in unknown.items():
+        if key not in homes and isinstance(value, dict) and len(value.keys() & known) > 1:
+            yield key, "; remove this header, and write its keys one level up"
+            continue
+        hint = typo_hint(key, known)
+        if not hint:
+            hint = listing
+            listing = ""
+        yield key, _home_of(key, homes) + hint
+
+
+def _home_of(key: str, homes: Homes) -> str:
+    """Advice that names the tables which have the field ``key``, if any do."""
+    if key not in homes:
+        return ""
+    if "" in homes[key]:
+        return f"; for the top-level {key}, move the line above the first [header]"
+    return f"; {key} is a field of {' and '.join(f'[{home}]' for home in homes[key])}"
 
 
 def for_kind(word: str, family: Mapping[str, type]) -> str:
