@@ -6,6 +6,7 @@ parsed from ``[[faults]]`` in a file, and is then validated in the same way.
 
 import re
 from collections.abc import Iterable
+from itertools import pairwise
 from typing import Any, Final, get_args, get_origin
 
 import msgspec
@@ -59,6 +60,14 @@ _SPACED: Final = re.compile(rf"({STRING})|\s*([=/]|,(?!\s+[\w.]+\s*=))\s*")
 comma before the next ``key=`` is not such a separator."""
 _KEYS: Final = {"behavior": "behaviour", "duration": "for", "nodes": "node"}
 """Alternative spellings of field names."""
+_MANGLE_ACTIONS: Final = {
+    **dict.fromkeys(("drop", "lose", "loss", "packet-loss"), "drop"),
+    **dict.fromkeys(("delay", "lag", "latency", "slow"), "delay"),
+}
+"""A word with which users try to disturb messages -> the field of ``mangle`` that does so."""
+_SHARE: Final = re.compile(r"[0-9.]+%?")
+_AMOUNTS: Final = {"drop": _SHARE, "delay": re.compile(r"[0-9.]+[mu]?s")}
+"""The form of each such field's value."""
 
 
 def read_fault_line(text: str, scenario: Scenario, now_us: int) -> Fault:
@@ -118,11 +127,21 @@ def stated_fault_table(text: str) -> dict[str, Any]:
     kind = kind.removeprefix("kind=").lower()
     if kind not in FAULTS and kind in BEHAVIOURS:
         kind, words = "byzantine", [kind, *words]
+    _refuse_guess_at_mangle(text, kind, words)
     if kind not in FAULTS:
         raise _fault_line_error(text, unknown_fault_message(kind, BEHAVIOURS))
-    types = {field.encode_name: field.type for field in msgspec.structs.fields(FAULTS[kind])}
+    types = _field_types(kind)
     table: dict[str, Any] = {"kind": kind}
-    for key, value in _split_fields(text, words, types).items():
+    fields = _split_fields(text, words, types)
+    # Two short forms stand for other fields: "partition nodes=a,b", and "mangle drop=10%".
+    named = next((key for key in ("node", "nodes") if key in fields), None)
+    if kind == "partition" and named and "groups" not in fields:
+        # The nodes that a partition doesn't list form the other group.
+        table["groups"] = [_parse_value("node", fields.pop(named), 1)]
+    is_share = kind == "mangle" and _SHARE.fullmatch(fields.get("drop", ""))
+    if is_share and "probability" not in fields:
+        fields |= {"drop": "true", "probability": fields["drop"]}
+    for key, value in fields.items():
         outer, _, inner = key.partition(".")
         if key == "when" and not value.startswith("{"):
             inner = "event"
@@ -133,6 +152,34 @@ def stated_fault_table(text: str) -> dict[str, Any]:
         else:
             table[key] = _parse_value(key, value, _list_depth(types.get(key)))
     return table
+
+
+def _field_types(kind: str) -> dict[str, Any]:
+    """The type of each field of a kind of fault, by the name that users write."""
+    return {field.encode_name: field.type for field in msgspec.structs.fields(FAULTS[kind])}
+
+
+def _refuse_guess_at_mangle(text: str, kind: str, words: list[str]) -> None:
+    """Raise ``ScenarioErrors`` with the right line for a guess such as ``drop rate=10%`` or
+    ``slow by=500ms``. ``words`` are those after the ``kind``."""
+    action = _MANGLE_ACTIONS.get(kind)
+    if action is None or not words:
+        return
+    other_fields = {*_field_types("mangle"), *_KEYS} - {action}
+    amount, rest = "", []
+    for previous, word in pairwise(["", *words]):
+        # A value follows its key as in "at=5s", "at 5s" or "when.since=5s".
+        key, value = word.split("=", 1) if "=" in word else (previous, word)
+        if key.partition(".")[0] not in other_fields and _AMOUNTS[action].fullmatch(value):
+            amount = value
+        else:
+            rest.append(word)
+    if kind == "slow" and not amount:  # With a factor, this is the fault of a slow CPU.
+        return
+    problem = "slow takes a factor for the CPU" if kind == "slow" else f"{kind} is no kind of fault"
+    amount = amount or ("true" if action == "drop" else "200ms")
+    line = " ".join(("mangle", f"{action}={amount}", *rest))
+    raise _fault_line_error(text, f"{problem}; to {action} messages, write {quoted(line)}")
 
 
 def fault_table(text: str, default_at: str, validators: list[str]) -> dict[str, Any]:
@@ -178,7 +225,8 @@ def _split_fields(text: str, words: list[str], types: dict[str, Any]) -> dict[st
             key, value = "node" if "node" in types else "groups", word
         else:
             raise _fault_line_error(text, f"expected FIELD=VALUE, got {quoted(word)}")
-        key = _KEYS.get(key, key)
+        if _KEYS.get(key) in types:  # Otherwise, the error names the field as it was typed.
+            key = _KEYS[key]
         if key == "node" and key in fields:
             value = f"{fields[key]},{value}"
         elif key == "groups" and key in fields and value == word:  # as in "a,b c,d"

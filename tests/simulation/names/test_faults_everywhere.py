@@ -129,7 +129,7 @@ def test_unclear_fault_is_refused(fields, message):
     [
         ('faults=[{kind="loss"}]', "link"),
         ('faults=[{kind="kill"}]', "crash"),
-        ("--fault=latency 200ms", "link"),
+        ("--fault=bandwidth 1Mbit/s", "link"),
         ('workload=[{kind="csv"}]', "log"),
     ],
 )
@@ -140,7 +140,7 @@ def test_unknown_kind_that_is_a_field_or_a_synonym_names_the_real_one(override, 
 
 def test_prompt_names_the_fault_that_has_an_unknown_command_as_a_field():
     with pytest.raises(Refused, match='it is a field of "link"'):
-        execute(live(), "loss 10%", None)
+        execute(live(), "reorder 10%", None)
 
 
 @pytest.mark.slow
