@@ -20,6 +20,7 @@ from chainsim.api.arguments import (
     duration_us,
     issue_loader_warnings,
     load_with_warnings,
+    overrides_of,
     time_limit_s,
     whole_number,
 )
@@ -30,7 +31,7 @@ from chainsim.api.results import Sweep, Variation, VariationInterrupted
 from chainsim.api.run import load, open_run, run
 from chainsim.api.stress import Options, StressJob, StressTest, states_expectation
 from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
-from chainsim.api.values import Settings, as_text, plain, settings_as_overrides
+from chainsim.api.values import Settings, as_text, plain
 from chainsim.explore.sweep.executors import require_importable
 from chainsim.results.storage import run_folder
 from chainsim.studies.planning.variation import Point
@@ -62,6 +63,9 @@ def vary(
     command: str | None = None,
     rank: str | None = None,
     screen: bool = False,
+    protocol: str | type | None = None,
+    validators: int | None = None,
+    faults: str | Iterable[str] = (),
 ) -> Variation:
     """Runs each combination of ``values``, such as ``{"network.loss": [0, 0.05]}``, like
     ``run --vary``: with ``seeds`` consecutive seeds, in ``jobs`` processes, and saving nothing.
@@ -84,7 +88,7 @@ def vary(
     varied = {path: _choices_by_text(path, choices) for path, choices in values.items()}
     # The result's table shows the caller's own values instead of their texts.
     given = {f"{path}={text}": value for path in varied for text, value in varied[path].items()}
-    fixed, read = settings_as_overrides(settings), list[FileSummary | str]()
+    fixed, read = overrides_of(settings, protocol, validators, faults), list[FileSummary | str]()
 
     def load(point: Point) -> Scenario:
         changes = (*fixed, *point)
@@ -141,6 +145,8 @@ def attack(
     *,
     out: str | os.PathLike[str] = run_folder.RUNS,
     jobs: int = 1,
+    protocol: str | type | None = None,
+    validators: int | None = None,
 ) -> AttackTest:
     """Shows what the validators ``who`` could do together, like ``chainsim attack``. They are ids,
     or selectors such as ``role:exchange``. The sheet and the demonstrations are saved in ``out``.
@@ -159,7 +165,7 @@ def attack(
     """
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     members = [who] if isinstance(who, str) else list(map(str, who))
-    changes = settings_as_overrides(settings)
+    changes = overrides_of(settings, protocol, validators)
     job = AttackJob(
         load(scenario, changes),
         members,
@@ -188,6 +194,8 @@ def stress(
     resume: bool = False,
     jobs: int = 1,
     executor: str = "local",
+    protocol: str | type | None = None,
+    validators: int | None = None,
 ) -> StressTest:
     """Takes down every city and party in turn, in place of the scenario's faults. The arguments
     are the options of ``chainsim stress``; the page, the rows and a journal are saved in ``out``.
@@ -202,7 +210,7 @@ def stress(
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     varied = {path: _choices_by_text(path, choices) for path, choices in (vary or {}).items()}
     given = {f"{path}={text}": value for path in varied for text, value in varied[path].items()}
-    overrides = tuple(settings_as_overrides(settings))
+    overrides = overrides_of(settings, protocol, validators)
     texts = [(path, list(choices)) for path, choices in varied.items()]
     options = Options(
         scenario=loading.argument_for(scenario),
@@ -248,6 +256,8 @@ def sweep(
     resume: bool = False,
     out: str | os.PathLike[str] = run_folder.RUNS,
     command: str | None = None,
+    protocol: str | type | None = None,
+    validators: int | None = None,
 ) -> Sweep:
     """Searches for failures under random faults; the arguments are the options of
     ``chainsim explore``. The journal and the first run of each failure are saved in ``out``.
@@ -258,6 +268,10 @@ def sweep(
     span = seeds if isinstance(seeds, range) else range(whole_number("seeds", seeds, MAX_SEED))
     if span.step != 1 or not 0 <= span.start < span.stop <= MAX_SEED:
         raise Refused(f"seeds: expected consecutive seeds, like range(500, 600), got {span}")
+    if validators is not None:
+        if sizes:
+            raise Refused("give either validators or sizes")
+        sizes = [whole_number("validators", validators, MAX_VALIDATORS)]
     plan = Plan(
         first=span.start,
         last=span.stop,
@@ -276,7 +290,7 @@ def sweep(
         out=Path(out),
     )
     with commands.temporary_permissions():
-        changes = [*settings_as_overrides(settings), f"{SWEEP}="]
+        changes = [*overrides_of(settings, protocol, None), f"{SWEEP}="]
         base, _ = load_with_warnings(scenario, changes, None, command)
         [(_, report)] = exploring.explore([({}, base)], plan, Observer())
     return Sweep(report)

@@ -246,6 +246,10 @@ class Ledger:
         places = self._decimal_places.get(asset)
         return int(minor), None if places is None else Decimal(f"{minor}E-{places}")
 
+    def home_currency(self) -> str:
+        """The currency of amounts that name none."""
+        return self._genesis().currency
+
     def _genesis(self) -> Genesis:
         with without_users_code():  # parties and units don't depend on the protocol
             return make_genesis(self._scenario, Keys(self._scenario.seed, "fast"))

@@ -14,6 +14,7 @@ from chainsim.api.arguments import (
     MAX_JOBS,
     MAX_VARIED_SEEDS,
     load_with_warnings,
+    overrides_of,
     time_limit_s,
     whole_number,
 )
@@ -21,7 +22,7 @@ from chainsim.api.capacity import Capacity, search_capacity
 from chainsim.api.costs import Costs, price
 from chainsim.api.loading import Source
 from chainsim.api.seats import Seats
-from chainsim.api.values import Settings, as_text, settings_as_overrides
+from chainsim.api.values import Settings, as_text
 from chainsim.studies.planning.trades import Kind
 from chainsim.studies.planning.variation import Point
 from chainsim.support.text.hints import with_keyword_hints
@@ -39,6 +40,8 @@ def seats(
     remove: Iterable[str] = (),
     move: Mapping[str, str] | Iterable[str] = (),
     command: str | None = None,
+    protocol: str | type | None = None,
+    validators: int | None = None,
 ) -> Seats:
     """Finds who can halt or fork a network, and its downtime per year, like ``chainsim seats``.
 
@@ -56,7 +59,7 @@ def seats(
     )
     with commands.temporary_permissions():
         loaded, _ = load_with_warnings(
-            scenario, settings_as_overrides(settings), None, command, to_run=False
+            scenario, overrides_of(settings, protocol, validators), None, command, to_run=False
         )
         result = Seats(loaded, *changes)
     for warning in result.warnings:
@@ -75,6 +78,8 @@ def costs(
     market_hours: float | None = None,
     business_days: int | None = None,
     command: str | None = None,
+    protocol: str | type | None = None,
+    validators: int | None = None,
 ) -> Costs:
     """Measures traffic, disk space and CPU work; the arguments are the options of
     ``chainsim costs``. A number of ``trades`` is per business day.
@@ -86,7 +91,9 @@ def costs(
     unit = "/day" if is_count else ""
     volume = None if trades is None else f"{trades}{unit}"
     with commands.temporary_permissions():
-        loaded, _ = load_with_warnings(scenario, settings_as_overrides(settings), None, command)
+        loaded, _ = load_with_warnings(
+            scenario, overrides_of(settings, protocol, validators), None, command
+        )
         loaded = loading.adapt_for_full_runs(loaded, warn_of_scenario)
         source = f"the scenario {loaded.name}"
         if loaded.expect.checks:
@@ -109,6 +116,9 @@ def capacity(
     burst: bool = False,
     time: str | timedelta | None = None,
     command: str | None = None,
+    protocol: str | type | None = None,
+    validators: int | None = None,
+    faults: str | Iterable[str] = (),
 ) -> Capacity:
     """Finds the highest value of the setting ``path`` that meets ``limit`` and can be sustained,
     like ``run --vary PATH=LOW..HIGH --limit LIMIT``. After Ctrl-C, the attribute ``so_far`` of the
@@ -122,7 +132,10 @@ def capacity(
     """
     seeds = whole_number("seeds", seeds, MAX_VARIED_SEEDS)
     jobs = whole_number("jobs", jobs, MAX_JOBS)
-    fixed, ends = settings_as_overrides(settings), (as_text(low, path), as_text(high, path))
+    fixed, ends = (
+        overrides_of(settings, protocol, validators, faults),
+        (as_text(low, path), as_text(high, path)),
+    )
 
     def load(trial_seed: int | None, point: Point) -> Scenario:
         chosen = seed if trial_seed is None else trial_seed

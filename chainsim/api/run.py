@@ -8,6 +8,7 @@ import os
 import shutil
 import tempfile
 import weakref
+from collections.abc import Iterable
 from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
@@ -18,10 +19,11 @@ import msgspec
 from chainsim.api import loading
 from chainsim.api.arguments import (
     load_with_warnings,
+    overrides_of,
 )
 from chainsim.api.loading import Source
 from chainsim.api.run_outcome import Run
-from chainsim.api.values import Settings, as_text, settings_as_overrides
+from chainsim.api.values import Settings, as_text
 from chainsim.results.storage import run_folder
 from chainsim.runs.folder_writing.recorded import RunFailed, record, record_steps
 from chainsim.support.exit_codes import Refused
@@ -42,12 +44,15 @@ def load(
     *,
     seed: int | None = None,
     command: str | None = None,
+    protocol: str | type | None = None,
+    validators: int | None = None,
+    faults: str | Iterable[str] = (),
 ) -> Scenario:
     """Loads and validates a scenario: a shipped name, a file, TOML text, a dict or a ``Scenario``.
 
-    ``settings`` override its values like ``--set``, and ``command`` is ``--exec``. A table is a
-    dict, as in ``{"faults": [{"kind": "crash", "node": "primary", "at": "5s"}]}``. A fault can also
-    be the text of ``--fault``, as in ``{"faults": ["crash node=primary at=5s"]}``.
+    ``settings`` override its values like ``--set``, and ``command`` is ``--exec``. ``protocol``,
+    ``validators`` and ``faults=["crash at=5s"]`` act like the options of ``chainsim run``. A table
+    is a dict, as in ``{"faults": [{"kind": "crash", "node": "primary", "at": "5s"}]}``.
 
     Settings are ``{"network.loss": 0.05}`` or ``["network.loss=0.05"]``. A string is read as with
     ``--set``. Numbers, dates, lists, dicts, ``timedelta`` and ``Path`` are values too, and so is
@@ -64,7 +69,11 @@ def load(
     """
     with commands.temporary_permissions():
         return load_with_warnings(
-            scenario, settings_as_overrides(settings), seed, command, to_run=False
+            scenario,
+            overrides_of(settings, protocol, validators, faults),
+            seed,
+            command,
+            to_run=False,
         )[0]
 
 
@@ -79,6 +88,9 @@ def run(
     command: str | None = None,
     rate: float | str | None = None,
     duration: str | timedelta | None = None,
+    protocol: str | type | None = None,
+    validators: int | None = None,
+    faults: str | Iterable[str] = (),
 ) -> Run:
     """Runs a scenario like ``chainsim run``, and returns a ``Run``.
 
@@ -95,7 +107,7 @@ def run(
         if value is not None
     ]
     scenario = SANDBOX if scenario is None else scenario
-    changes = (*options, *settings_as_overrides(settings))
+    changes = (*options, *overrides_of(settings, protocol, validators, faults))
     with commands.temporary_permissions():
         loaded, inputs = load_with_warnings(scenario, changes, seed, command)
         if out is not None:

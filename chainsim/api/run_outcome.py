@@ -24,7 +24,7 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import RunSummary
-from chainsim.support.exit_codes import ExitCode
+from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.text.foreign import sanitise_text
 from chainsim.support.text.hints import GivesHints
 from scenarios.files.summary import FileSummary
@@ -159,6 +159,20 @@ class Run(Outcome):
     def balances(self) -> Table:
         """The final balances other than zero."""
         return self._with_no_ledger_note(self._ledger.balances())
+
+    def balance(self, account: str, asset: str = "") -> int:
+        """An account's or party's final free ``asset`` (default: the home currency), in minor
+        units. Raises ``Refused`` for an unknown name, or if the party holds it in several accounts.
+        """
+        asset = self.chain.holders(asset or self._ledger.home_currency()).id
+        free = {
+            statement.account: statement.partitions["free"].minor
+            for statement in self.chain.account(account).statements
+            if statement.asset == asset and "free" in statement.partitions
+        }
+        if len(free) > 1:
+            raise Refused(f"{account} holds {asset} in several accounts: {', '.join(free)}")
+        return sum(free.values())
 
     @cached_property
     def settlements(self) -> Table:

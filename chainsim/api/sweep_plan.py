@@ -160,7 +160,10 @@ def _with_goal(job: Job, goal: Goal, plan: Plan) -> Job:
         expect = msgspec.structs.replace(job.base.expect, beside="undisturbed")
         job = msgspec.structs.replace(job, base=msgspec.structs.replace(job.base, expect=expect))
     if plan.sizes or plan.strategy != DEFAULT:
-        raise Refused("--worst keeps the network and picks faults: leave out --sizes, --strategy")
+        raise Refused(
+            "--worst keeps the network and picks faults: leave out --sizes, --strategy "
+            "and --validators"
+        )
     _refuse_excluded_kinds(job)
     if plan.kinds and (foreign := [kind for kind in job.model.kinds if kind in NO_ATTACKS]):
         raise Refused(f"--worst keeps the validators and parties, so it can't inject {foreign[0]}")

@@ -69,6 +69,10 @@ speed: Final[Decorator] = click.option(
 junit: Final[Decorator] = click.option(
     "--junit", metavar="FILE", type=FILE, help="Also write the results as JUnit XML, for CI."
 )
+protocol: Final[Decorator] = click.option("--protocol", metavar="NAME", help="pbft, qbft or raft.")
+validators: Final[Decorator] = click.option(
+    "--validators", type=int, metavar="N", help="Add or remove validators."
+)
 jobs: Final[Decorator] = click.option(
     "--jobs", type=click.IntRange(1, 1024), default=1, help="Worker processes.  [default: 1]"
 )

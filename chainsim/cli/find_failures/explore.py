@@ -87,7 +87,10 @@ def _require_scenario(context: click.Context, _: click.Parameter, name: str | No
     help="Sweep once for each value, or for each combination.",
 )
 @options.overrides_option("Change a value of the base.")
-@click.option("--sizes", metavar="4,5,7", help="Draw the number of validators from these.")
+@options.protocol
+@click.option(
+    "--sizes", "--validators", metavar="4,5,7", help="Draw the number of validators from these."
+)
 @click.option("--kinds", metavar="A,B", help="Only these kinds of faults.")
 @click.option(
     "--behaviours", metavar="A,B", help="Only these Byzantine behaviours, or module:Class."
@@ -127,6 +130,7 @@ def command(
     limit: str | None,
     vary: tuple[str, ...],
     overrides: tuple[str, ...],
+    protocol: str | None,
     attackers: tuple[str, ...],
     as_json: bool,
     junit: Path | None,
@@ -151,6 +155,10 @@ def command(
 
     with collect_junit_suites(junit, scenario) as suites:
         first, last = parse_seed_range(seeds)
+        if protocol and "," in protocol:  # shorthand for --vary, as in ``run``
+            vary = (f"consensus.protocol={protocol}", *vary)
+        elif protocol:
+            overrides = (f"consensus.protocol={protocol}", *overrides)
         rows = vary_combinations(vary)
         plan = Plan(
             first=first,

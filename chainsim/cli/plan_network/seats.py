@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 @click.option("--add", multiple=True, metavar="ROLE:CITY", help="Add a validator.")
 @click.option("--remove", multiple=True, metavar="ID", help="Remove a validator.")
 @click.option("--move", multiple=True, metavar="ID:CITY", help="Move a validator to another city.")
+@options.protocol
+@options.validators
 @options.overrides_option("Override a scenario value.")
 @options.as_json
 @options.external
@@ -29,6 +31,8 @@ def command(
     add: tuple[str, ...],
     remove: tuple[str, ...],
     move: tuple[str, ...],
+    protocol: str | None,
+    validators: int | None,
     overrides: tuple[str, ...],
     as_json: bool = False,
 ) -> None:
@@ -38,8 +42,10 @@ def command(
     requires failure and repair times in the scenario's reliability table; only leader failures are
     then simulated.
     """
+    from chainsim.api.arguments import overrides_of
     from chainsim.api.seats import Seats
 
+    overrides = overrides_of(overrides, protocol, validators)
     loaded = load(scenario, overrides)
     seats = Seats(loaded, add, remove, move)
     for warning in seats.warnings:

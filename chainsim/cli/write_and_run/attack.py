@@ -28,6 +28,8 @@ if TYPE_CHECKING:
 @click.command("attack")
 @click.argument("scenario", metavar="NAME|FILE", shell_complete=complete)
 @click.argument("who", nargs=-1)
+@options.protocol
+@options.validators
 @options.overrides_option("Override a scenario value, such as clients.replies=quorum. Repeatable.")
 @options.out("Parent directory of the test's folder.")
 @options.jobs_per_core_option("Worker processes.")
@@ -41,6 +43,8 @@ if TYPE_CHECKING:
 def command(
     scenario: str,
     who: tuple[str, ...],
+    protocol: str | None,
+    validators: int | None,
     overrides: tuple[str, ...],
     out: Path,
     jobs: int | None,
@@ -53,10 +57,12 @@ def command(
     Without them, the scenario's groups are listed. Each attack is saved as a scenario file.
     """
     from chainsim.api import loading
+    from chainsim.api.arguments import overrides_of
     from chainsim.api.attack import AttackJob, AttackTest
     from chainsim.cli.common.progress import run_until_stopped
     from chainsim.cli.common.sweep_progress import count_progress_callback
 
+    overrides = overrides_of(overrides, protocol, validators)
     loaded = load(scenario, overrides)
     if not who:
         if strict:

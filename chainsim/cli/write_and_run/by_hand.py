@@ -74,24 +74,6 @@ def refuse_unquoted_fault(arguments: Sequence[str], faults: Sequence[str]) -> No
         raise Refused(f'there is no scenario "{strays[0]}"; a fault needs quotes: {FAULT} {line}')
 
 
-def with_options(
-    overrides: Sequence[str], sizes: Sequence[str], faults: Sequence[str]
-) -> tuple[str, ...]:
-    """Inserts ``--validators`` and ``--fault`` among the overrides.
-
-    They come after the last ``--set`` that replaces the validators, the faults or the start date,
-    so that they build on its result. A later ``--set`` can then still change what they added.
-    """
-    added = [f"{FAULT}={line}" for line in faults]
-    if len(sizes) == 1:  # for several sizes, the caller makes one run each
-        added.insert(0, f"{VALIDATORS}={sizes[0]}")
-    place = 0
-    for index, override in enumerate(overrides):
-        if parse_setting(override).field in ("validators", "faults", "calendar.start"):
-            place = index + 1
-    return (*overrides[:place], *added, *overrides[place:])
-
-
 def print_fault_help(source: str, overrides: Sequence[str]) -> None:
     """Prints an example of each kind of fault, and the names that a scenario's faults can use."""
     scenario = load(source, overrides)

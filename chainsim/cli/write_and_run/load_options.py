@@ -11,12 +11,11 @@ from typing import Final
 
 from chainsim.cli.common import output
 from chainsim.cli.common.scenario_argument import load
-from chainsim.cli.write_and_run.by_hand import with_options
 from chainsim.cli.write_and_run.run_request import Request
 from chainsim.runs.assembly.memory_limit import require_memory, steady_transaction_count
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.quantities import plural
-from scenarios.loading.stage1_read.by_hand import DURATION, RATE, SEARCH, STAGE
+from scenarios.loading.stage1_read.by_hand import DURATION, RATE, SEARCH, STAGE, with_options
 from scenarios.loading.stage2_convert.load_options import (
     first_load,
     rate_with_unit,

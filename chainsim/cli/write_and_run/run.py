@@ -201,7 +201,7 @@ def command(
     from chainsim.api.junit import suite_of_run
     from chainsim.cli.common.junit_file import collect_junit_suites
     from chainsim.cli.write_and_run import batch, by_hand, load_options, stage_chart
-    from scenarios.loading.stage1_read.by_hand import LIMIT, SANDBOX
+    from scenarios.loading.stage1_read.by_hand import LIMIT, SANDBOX, with_options
 
     request = Request(sources=scenario or (SANDBOX,), **given)
     sources, overrides, vary = request.sources, request.overrides, request.vary
@@ -212,7 +212,7 @@ def command(
             raise Refused("--stage gives the rate and the length; leave out --rate and --duration")
         by_hand.refuse_unquoted_fault(sources, faults)
         if {"help", "list"}.intersection(faults):
-            by_hand.print_fault_help(sources[0], by_hand.with_options(overrides, sizes, ()))
+            by_hand.print_fault_help(sources[0], with_options(overrides, sizes, ()))
             return 0
         # A list of protocols or of network sizes is shorthand for --vary.
         if protocol and "," in protocol:
@@ -234,7 +234,7 @@ def command(
             # A simulation skips the idle time at the sandbox's end; real processes would sit it
             # out.
             overrides = ("stop_early=true", *overrides)
-        overrides = by_hand.with_options(overrides, sizes, faults)
+        overrides = with_options(overrides, sizes, faults)
         request = replace(request, overrides=overrides, vary=vary, resizes=len(sizes) > 1)
         request = load_options.with_load_options(request, rate, duration, sizes)
         if stages:

@@ -53,6 +53,8 @@ if TYPE_CHECKING:
     "[default: cities, parties, entry nodes, a sole leader]",
 )
 @click.option("--full", is_flag=True, help="Simulate consensus in every outage, which is slower.")
+@options.protocol
+@options.validators
 @options.overrides_option("Override a scenario value, such as calendar.extension=1h. Repeatable.")
 @click.option(
     "--vary",
@@ -91,6 +93,8 @@ def command(
     step_us: int,
     targets: str,
     full: bool,
+    protocol: str | None,
+    validators: int | None,
     overrides: tuple[str, ...],
     vary: tuple[str, ...],
     seeds: int,
@@ -116,6 +120,7 @@ def command(
     starts.jsonl.
     """
     from chainsim.api import variation_export
+    from chainsim.api.arguments import overrides_of
     from chainsim.api.stress import PAGE, RESUME, Options, StressJob, states_expectation
     from chainsim.api.varying import rank_cells
     from chainsim.cli.common.junit_file import collect_junit_suites
@@ -138,7 +143,7 @@ def command(
         strict = strict or states_expectation(overrides, varied)
         chosen = Options(
             scenario=scenario,
-            overrides=overrides,
+            overrides=overrides_of(overrides, protocol, validators),
             varied=varied,
             targets=_parse_targets(targets),
             length_us=length_us,

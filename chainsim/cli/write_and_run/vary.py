@@ -28,7 +28,6 @@ from chainsim.cli.common.scenario_argument import load
 from chainsim.cli.common.sweep_progress import count_progress_callback
 from chainsim.cli.study_run.report import require_report_extra
 from chainsim.cli.write_and_run import load_options
-from chainsim.cli.write_and_run.by_hand import with_options
 from chainsim.cli.write_and_run.load_options import RANGE
 from chainsim.cli.write_and_run.ranking_table import ranking_view
 from chainsim.cli.write_and_run.run_request import Request
@@ -48,7 +47,7 @@ from chainsim.studies.stress.selection import leading_rows, quoted_rows
 from chainsim.support.exit_codes import ExitCode, Refused, decisive_exit_code
 from chainsim.support.output_kinds import CHART, STRESS_PAGE, write_output
 from chainsim.support.system.cores import available_cores
-from scenarios.loading.stage1_read.by_hand import LIMIT, SEARCH
+from scenarios.loading.stage1_read.by_hand import LIMIT, SEARCH, with_options
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting, split_values

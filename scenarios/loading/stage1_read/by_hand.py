@@ -63,6 +63,24 @@ def changed_by_hand(scenario: Scenario) -> Scenario:
     return replace(scenario, expect=replace(scenario.expect, changed_by_hand=True))
 
 
+def with_options(
+    overrides: Sequence[str], sizes: Sequence[str], faults: Sequence[str]
+) -> tuple[str, ...]:
+    """Inserts ``--validators`` and ``--fault`` among the overrides.
+
+    They come after the last ``--set`` that replaces the validators, the faults or the start date,
+    so that they build on its result. A later ``--set`` can then still change what they added.
+    """
+    added = [f"{FAULT}={line}" for line in faults]
+    if len(sizes) == 1:  # for several sizes, the caller makes one run each
+        added.insert(0, f"{VALIDATORS}={sizes[0]}")
+    place = 0
+    for index, override in enumerate(overrides):
+        if parse_setting(override).field in ("validators", "faults", "calendar.start"):
+            place = index + 1
+    return (*overrides[:place], *added, *overrides[place:])
+
+
 def as_option(override: str) -> str:
     """An override as the command line has it."""
     setting = parse_setting(override)

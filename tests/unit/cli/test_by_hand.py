@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.cli.write_and_run.by_hand import lengthen_for_dashboard, with_options
+from chainsim.cli.write_and_run.by_hand import lengthen_for_dashboard
 from scenarios.faults import FAULTS
 from scenarios.loader import brief_toml, load, load_text
-from scenarios.loading.stage1_read.by_hand import example
+from scenarios.loading.stage1_read.by_hand import example, with_options
 from scenarios.loading.stage1_read.fault_line import read_fault_line
 from scenarios.plan.submissions import plan_of
 from scenarios.workload.trades import Trades
@@ -134,7 +134,7 @@ def test_comparison_of_sizes_prints_commands_with_the_options(chainsim: Chainsim
         ("run --fault crsh", 'did you mean "crash"'),
         ("run --fault byzantine", "behaviour=equivocate"),
         ("run --validators 3 --fault 'crash exchange-b'", "keep more validators"),
-        ("seats quick --validators 7", "an option of `chainsim run`"),
+        ("seats quick --fault crash", "an option of `chainsim run`"),
     ],
 )
 def test_mistake_is_refused_with_a_remedy(chainsim: Chainsim, command: str, remedy: str) -> None:
@@ -205,3 +205,10 @@ def test_live_programme_outlasts_a_late_fault(
     assert scenario.duration > scenario.faults[0].at
     assert scenario.workload[0].stop >= 30 * 60_000_000
     assert sum(isinstance(each, Trades) for each in scenario.workload) == loads
+
+
+def test_seats_takes_the_protocol_and_the_size_as_run_does(chainsim: Chainsim) -> None:
+    short = chainsim("seats", "sandbox", "--protocol", "raft", "--validators", "5", "--json")
+    assert short.returncode == 0
+    assert "v4" in short.stdout
+    assert short.stdout != chainsim("seats", "sandbox", "--validators", "5", "--json").stdout

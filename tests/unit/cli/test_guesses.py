@@ -29,6 +29,7 @@ OPTION_ROWS = [row for row in USUAL_WORDS if row.startswith("-")]
         ("run --dry-run", "validate FILE"),
         ("verify", "verify @last"),
         ("-V", "--version"),
+        ("compare --protocols a,b", "run programme --vary consensus.protocol=pbft,qbft"),
     ],
 )
 def test_a_guess_is_refused_with_a_command_to_copy(
@@ -44,9 +45,9 @@ def test_a_guess_is_refused_with_a_command_to_copy(
     [
         ("run --threshold 1s", ["--limit"]),
         ("run -n 4", ["--validators", "--jobs"]),
-        ("explore -n 4", ["--jobs"]),
-        ("explore --validators 4", ["--sizes"]),
-        ("explore --protocol raft", ["--set"]),
+        ("explore -j 4", ["--jobs"]),
+        ("explore --nodes 4", ["--validators"]),
+        ("explore --latency 1s", ["--set"]),
         ("list --threshold 1s", []),
     ],
 )
