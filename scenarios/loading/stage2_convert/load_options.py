@@ -122,7 +122,7 @@ def apply(scenario: Scenario, read: Read) -> Scenario:
         policies = replace(scenario.genesis.policies, request_window=SANDBOX_WINDOW)
         scenario = replace(scenario, genesis=replace(scenario.genesis, policies=policies))
         read.by_hand.notes.append(
-            f"{sets_rate} lets each client have {SANDBOX_WINDOW} open requests."
+            f"For this load, each client may have up to {SANDBOX_WINDOW} requests open at once."
         )
     return scenario
 
