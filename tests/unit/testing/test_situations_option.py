@@ -17,6 +17,37 @@ def arguments(variant, situation):
     return [str(ROOT / "tests/situations"), "-pno:cacheprovider", "-k", situation, replica]
 
 
+def in_a_new_process(options, folder):
+    """Runs pytest, and returns its exit code and output."""
+    done = subprocess.run(
+        [sys.executable, "-m", "pytest", *options],
+        cwd=folder,
+        env={**os.environ, "PYTHONPATH": str(ROOT)},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    return done.returncode, done.stdout + done.stderr
+
+
+def in_a_fork(options, folder, capfd):
+    """Like ``in_a_new_process``, but saves the time of the imports where the system can fork."""
+    if not hasattr(os, "fork"):
+        return in_a_new_process(options, folder)
+
+    def session():
+        os.chdir(folder)
+        return pytest.main(options)
+
+    codes = []
+    with Forks(1, on_wait=lambda: None) as forks:
+        forks.start(session, codes.append)
+        forks.wait()
+    printed = capfd.readouterr()
+    [code] = codes
+    return code, printed.out + printed.err
+
+
 @pytest.mark.parametrize(
     ("variant", "situation", "failure"),
     [
@@ -34,28 +65,13 @@ def arguments(variant, situation):
     ],
 )
 def test_a_variant_with_a_bug_fails_a_situation(variant, situation, failure, tmp_path, capfd):
-    def session():
-        os.chdir(tmp_path)
-        return pytest.main(arguments(variant, situation))
-
-    # Most of a new process's time would go to imports, which a fork already has.
-    codes = []
-    with Forks(1, on_wait=lambda: None) as forks:
-        forks.start(session, codes.append)
-        forks.wait()
-    printed = capfd.readouterr()
-    assert codes == [pytest.ExitCode.TESTS_FAILED], printed.out + printed.err
-    assert failure in printed.out
+    code, output = in_a_fork(arguments(variant, situation), tmp_path, capfd)
+    assert code == pytest.ExitCode.TESTS_FAILED, output
+    assert failure in output
 
 
 def test_the_option_works_in_a_new_process_outside_the_clone(tmp_path):
-    done = subprocess.run(
-        [sys.executable, "-m", "pytest", *arguments("StoresNoPrepared", "restarts_while_prepared")],
-        cwd=tmp_path,
-        env={**os.environ, "PYTHONPATH": str(ROOT)},
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    assert done.returncode == pytest.ExitCode.TESTS_FAILED, done.stdout + done.stderr
-    assert "CheckFailed: " in done.stdout
+    options = arguments("StoresNoPrepared", "restarts_while_prepared")
+    code, output = in_a_new_process(options, tmp_path)
+    assert code == pytest.ExitCode.TESTS_FAILED, output
+    assert "CheckFailed: " in output
