@@ -299,5 +299,5 @@ def test_the_dashboard_names_a_default_once_the_payment_day_is_over() -> None:
     until(run, 15_000_000)
     assert tile(screen(app, 80, 24), "money") == "SAFE; nothing overdue"
     until(run, 16_000_000)
-    assert tile(screen(app, 80, 24), "money") == "SAFE; 1.17bn PKR overdue"
+    assert tile(screen(app, 80, 24), "money") == "OVERDUE; 1.17bn PKR overdue"
     assert "✗ redemption of MTB-84D-05MAR2021, due 2021-03-05" in screen(app, 200, 70)

@@ -150,6 +150,7 @@ def test_every_public_name_can_be_imported_from_the_package():
 
 
 def test_external_protocol_command_runs_only_if_the_caller_passes_it_explicitly():
+    commands.revoke()  # An earlier test of this process may have allowed the command for good.
     first = chainsim.run(SCENARIO, command=command(), out="runs")
     assert first.ok
     assert commands.allowed_commands() == ()

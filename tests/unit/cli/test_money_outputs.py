@@ -161,5 +161,5 @@ def test_run_of_several_scenarios_keeps_what_the_closing_line_omits(chainsim, sm
 def test_small_dashboard_shows_both_failed_and_late_money(outage):
     app = App(live(outage.scenario), None)
     finish(app.run)
-    assert tile(screen(app, 80, 24), "money") == "SAFE; 700 JPY failed"
+    assert tile(screen(app, 80, 24), "money") == "UNSETTLED; 700 JPY failed"
     assert " 950.25 EUR missed" in market_text(app)

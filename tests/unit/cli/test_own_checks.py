@@ -203,7 +203,9 @@ def test_a_default_sweep_says_that_runs_of_the_protocol_alone_skip_the_check(
 
 @pytest.mark.slow
 def test_a_stress_test_applies_the_check_in_full_runs_and_counts_the_others(tmp_path: Path) -> None:
-    found = api.stress(MARKET, setting(Never), targets=["birch"], every="1h", out=tmp_path)
+    # As a setting of the study itself, the check would make all runs full ones.
+    scenario = api.load(MARKET, setting(Never))
+    found = api.stress(scenario, targets=["birch"], every="1h", out=tmp_path)
     assert found.exit_code == 3
     assert "Only full runs apply expect.checks, so it did not judge" in found.verdict
 

@@ -284,7 +284,7 @@ def test_capacity_search_reports_bottleneck_load_and_seeds_in_every_output_forma
     search += ("--vary", "workload[0].rate=8/s..11/s")
     monkeypatch.setattr("chainsim.studies.planning.capacity.trials.measure", remembering(measure))
     text = " ".join(chainsim(*search, "--seeds", "2").stdout.split())
-    assert re.search(r"bottleneck in a separate .* CPU was .*; cpu.execute=50ms serves", text)
+    assert re.search(r"bottleneck under overload, .* CPU was .*; cpu.execute=50ms serves", text)
     assert re.search(r"\(confirmed for \d+ s\)", text)
     assert re.search(r"seeds .* with (all )?2", text)
     found = json.loads(chainsim(*search, "--json").stdout)
