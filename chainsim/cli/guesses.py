@@ -71,7 +71,7 @@ USUAL_WORDS: Final = {
     "-o": "--output, --out",
     "--version": "-v, -V",
 }
-"""What to type in chainsim -> the words that users try for it. A word may have several rows."""
+"""For each spelling of chainsim, the words that users try instead; a word may recur."""
 
 _FOR_ARGUMENT: Final = ("--scenario", "--config", "--file", "--benchconfig", "--name", "-f", "-c")
 """The options with which other tools take what a command here takes as its argument."""

@@ -1,4 +1,4 @@
-"""What ``chainsim run`` takes means the same in Python; short fault lines mean their long forms."""
+"""Python takes the options of ``chainsim run``, and a short fault line equals its long form."""
 
 import pytest
 
