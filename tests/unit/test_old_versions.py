@@ -35,7 +35,8 @@ def test_every_file_that_states_an_older_version_says_why() -> None:
     for path in (*TESTS.rglob("*.py"), *TESTS.rglob("*.toml")):
         if path.is_relative_to(TESTS / "stored"):  # Earlier releases are its whole subject.
             continue
-        if versions := unexplained_versions(path.read_text(encoding="utf-8")):
+        text = path.read_text("utf-8", errors="replace")  # A wrong scenario may not be UTF-8.
+        if versions := unexplained_versions(text):
             unexplained[path.relative_to(ROOT).as_posix()] = versions[0]
     listed = "\n".join(f"{path}: {version}" for path, version in sorted(unexplained.items()))
     assert not listed, f"Use the latest version, or add `# Old version: REASON`:\n{listed}"
