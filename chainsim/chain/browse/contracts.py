@@ -5,24 +5,28 @@ owner's account, and a *debt* is what it says that one party owes another. In a 
 column whose name begins with ">" is right-aligned.
 """
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 
 import msgspec
 
+from chainsim.chain import lookup
 from chainsim.chain.browse import values
 from chainsim.chain.browse.layout import Screen, Section, TableRow
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.wording import cut, facts, link, money, when
 from chainsim.chain.state import LedgerState
 from chainsim.support.text.calls import value_text
+from nodes.ledger.request_checks.references import REPEAT
 from nodes.ledger.store import kinds
+from nodes.ledger.transactions import ContractCall
+from nodes.ledger.values.codes import OK
 from nodes.ledger.values.contract_records import DeployedContract
 from nodes.ledger.values.row_keys import key_of
 
 
 def read_contract(deployed: DeployedContract, source: Source) -> values.Contract:
-    """A contract after the last block. Without the state, it has only its class and settings."""
+    """A contract after the last block. Without the state, it has no tables, holds or debts."""
     state, id_ = source.state, deployed.id
     return values.Contract(
         source.state_notes,
@@ -32,7 +36,20 @@ def read_contract(deployed: DeployedContract, source: Source) -> values.Contract
         tables=_tables(state, id_) if state else None,
         holds=tuple(_holds(state, id_, source)) if state else None,
         debts=tuple(_debts(state, id_, source)) if state else None,
+        calls=tuple(_calls(id_, source)),
     )
+
+
+def _calls(id_: str, source: Source) -> Iterator[values.MethodCalls]:
+    codes_by_method = defaultdict[str, Counter[str]](Counter)
+    for receipt in lookup.receipts(source.database, type="CONTRACT_CALL"):
+        call = receipt.body
+        # A repeat is the same call sent again, which the ledger doesn't execute.
+        if isinstance(call, ContractCall) and call.contract == id_ and receipt.code != REPEAT:
+            codes_by_method[call.method][receipt.code] += 1
+    for method, codes in sorted(codes_by_method.items()):
+        accepted = codes.pop(OK, 0)
+        yield values.MethodCalls(method, accepted, dict(codes.most_common()))
 
 
 def _tables(state: LedgerState, id_: str) -> dict[str, list[values.ContractRow]]:
@@ -65,9 +82,10 @@ def _debts(state: LedgerState, id_: str, source: Source) -> Iterator[values.Cont
 
 
 def contract_screen(contract: values.Contract, source: Source, limit: int | None) -> Screen:
-    """A contract's class and settings, then its tables, holds and debts."""
+    """A contract's class and settings, then its calls, tables, holds and debts."""
     settings = ((name, str(value)) for name, value in contract.settings.items())
     sections = [facts([("code", contract.code), *settings])]
+    sections.append(_calls_section(contract.calls, limit))
     for name, rows in (contract.tables or {}).items():
         sections.append(_table_section(name, rows, source, limit))
     sections.append(_holds_section(contract.holds or (), source, limit))
@@ -75,6 +93,16 @@ def contract_screen(contract: values.Contract, source: Source, limit: int | None
     if contract.tables == {} and not (contract.holds or contract.debts):
         sections.append(Section("", [("It has no rows, holds or debts.",)]))
     return Screen(f"Contract {contract.id} after block {source.height}", sections)
+
+
+def _calls_section(calls: Sequence[values.MethodCalls], limit: int | None) -> Section:
+    shown, omitted = cut(calls, limit)
+    rows = []
+    for counts in shown:
+        refused = sum(counts.refused.values())
+        codes = ", ".join(f"{count:,} {code}" for code, count in counts.refused.items())
+        rows.append((counts.method, f"{counts.accepted:,}", f"{refused:,}", codes))
+    return Section("Calls", rows, ("method", ">accepted", ">refused", "codes"), omitted)
 
 
 def _table_section(

@@ -361,8 +361,16 @@ class ContractDebt(msgspec.Struct, frozen=True, kw_only=True):
     due_date: datetime.date | None
 
 
+class MethodCalls(msgspec.Struct, frozen=True):
+    """The calls of one method of a contract. ``refused`` has their number for each code."""
+
+    method: str
+    accepted: int
+    refused: dict[str, int]
+
+
 class Contract(Shown, frozen=True, kw_only=True):
-    """A user's contract after the last block. Its last three fields need the ledger's state."""
+    """A user's contract after the last block. Tables, holds and debts need the ledger's state."""
 
     id: str
     """Its name in the scenario."""
@@ -376,6 +384,9 @@ class Contract(Shown, frozen=True, kw_only=True):
     """The amounts that it has reserved."""
     debts: tuple[ContractDebt, ...] | None
     """Its open debts."""
+    calls: tuple[MethodCalls, ...]
+    """For each method that was called, how many calls the ledger ``accepted``, and how many it
+    ``refused`` with each code."""
 
 
 class Balances(Shown, frozen=True, kw_only=True):

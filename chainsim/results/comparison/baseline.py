@@ -20,6 +20,7 @@ from typing import Final
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from chainsim.results.comparison.calls import same_steps
 from chainsim.results.comparison.causes import Causes
 from chainsim.results.comparison.harm import Match, business_key, harms, step_key
 from chainsim.results.tables.settlements.movement import Lateness, Leg, Movement, Plan
@@ -46,8 +47,8 @@ class Join:
         """If ``causes`` is None, the rows are compared, but no difference gets a cause."""
         # An account that only the run without faults has opened still belongs to its owner.
         table = replace(table, accounts={**baseline.accounts, **table.accounts})
-        if table.steps:
-            table = _with_planned_payments(table, baseline)
+        self._steps: Final = same_steps(table, baseline) if table.steps else {}
+        """With contracts: this run's steps, by their positions in the baseline's plan."""
         self._causes: Final = causes
         self._normal_wait: Final = table.normal_wait
         self._owner: Final = table.owner
@@ -223,7 +224,8 @@ class Join:
 
     def _missing(self, counterpart: Movement, account: str) -> Movement:
         """Makes a void row for a settlement that only the baseline has, such as the coupon of a
-        bond that the faults left unsold."""
+        bond that the faults left unsold. A contract's row stays linked to its call."""
+        origin = counterpart.plan.origin if counterpart.is_of_contract else None
         row = replace(
             counterpart,
             amounts={account: counterpart.amounts[account]},
@@ -233,7 +235,7 @@ class Join:
             lateness=Lateness(),
             is_delayed=False,
             cause=None,
-            plan=Plan(at_us=counterpart.plan.at_us),
+            plan=Plan(origin and self._steps.get(origin.step), at_us=counterpart.plan.at_us),
         )
         lost = self._compared(row, account, counterpart)
         return replace(row, comparisons={account: lost}) if lost else row
@@ -245,25 +247,6 @@ def _as_failure(row: Movement) -> Movement:
     assert row.ending is not None
     ending = replace(row.ending, kind="refused" if row.ending.code else "expired-unagreed")
     return replace(row, outcome="unsold" if row.kind == "auction" else "failed", ending=ending)
-
-
-def _with_planned_payments(table: SettlementTable, baseline: SettlementTable) -> SettlementTable:
-    """Link each unpaid debt to the last step that pays it without faults. Only that run can show
-    which call this is, since the plan doesn't know what a contract does."""
-    steps = {step_key(step): step for step in table.steps}
-    paying = {}
-    for counterpart in baseline.rows:
-        if counterpart.kind == "debt" and counterpart.plan.step is not None:
-            step = steps.get(step_key(baseline.steps[counterpart.plan.step]))
-            paying[business_key(counterpart, 0), counterpart.debtor] = step
-
-    def linked(row: Movement) -> Movement:
-        is_unpaid = row.kind == "debt" and row.settled_us is None
-        if is_unpaid and (step := paying.get((business_key(row, 0), row.debtor))):
-            return replace(row, plan=replace(row.plan, step=step.step, at_us=step.due_us))
-        return row
-
-    return replace(table, rows=list(map(linked, table.rows)))
 
 
 def _keyed_rows(table: SettlementTable) -> Iterator[tuple[Hashable, Row]]:

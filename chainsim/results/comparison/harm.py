@@ -6,9 +6,9 @@ harm: if a fault makes one bank miss an auction and another bank buys the bonds 
 stays unsold.
 
 So rows are grouped into *businesses*: a whole auction or offer, a whole coupon or redemption, the
-debts that one call opened, or else a single row. The harm is the amount by which a business settles
-less, or less on time, than in the baseline. Sales are measured in face value, so a worse price
-doesn't count as harm.
+debts that one call of a contract opened, what one call moves of an asset, or else a single row. The
+harm is the amount by which a business settles less, or less on time, than in the baseline. Sales
+are measured in face value, so a worse price doesn't count as harm.
 """
 
 from collections.abc import Hashable, Iterable, Sequence
@@ -148,6 +148,8 @@ def business_key(row: Movement, position: int) -> Hashable:
     """Identifies a row's business; a row that is a business by itself goes by its ``position``."""
     if row.kind == "debt":  # The faults may change the parts in which it is paid.
         return row.kind, row.reference, row.asset, step_key(row.plan.origin)
+    if row.is_of_contract and (call := step_key(row.plan.origin)):
+        return "call", row.asset, call  # The faults may change whom it pays.
     kind = _BUSINESSES.get(row.kind)
     return (kind, row.series, row.reference) if kind else position
 

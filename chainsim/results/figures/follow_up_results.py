@@ -16,6 +16,8 @@ class FollowUpResults(msgspec.Struct, frozen=True, kw_only=True):
 
     baseline: Reference | None = None
     """The same run without faults."""
+    calls: Reference | None = None
+    """That run too, if it only has to show what the calls of contracts were to move."""
     probe: Service | None = None
     """The service under the same faults, with a request always waiting."""
     loads: Sequence[ServedLoad] | None = None

@@ -403,7 +403,7 @@ FORMULAS: Final[dict[str, Formula]] = {
     "obligations_delayed": _count_delayed_settlements,
     "obligation_delay_max": _longest_delay,
     "dvp_settled": lambda t: sum(
-        row.kind == "trade" and row.settled_us is not None for row in t.obligations
+        row.kind == "trade" and row.settled_us is not None for row in t.settlements.rows
     ),
     "lowest_share_backed_ppm": _lowest_backing,
     "cap_used_ppm": lambda t: t.cap_peak_ppm,

@@ -76,6 +76,7 @@ def _derive_outcome(run: RunResult | RunSummary) -> Outcome:
         "unpaid": run.money.has_failures("unpaid"),
         "failed": run.money.has_failures("failed", "unsold"),
         "late": deadlined.count("late") > 0,
+        "no-call-accepted": bool(loads_without_accepted_calls(run)),
         "overnight": any(credit.overnight for credit in run.money.credit or ()),
         "changed": run.changes is not None and run.changes.balance_count > 0,
         "open": run.ended != "interrupted" and is_waiting and not run.money.waits_only_for_orders,
@@ -133,6 +134,11 @@ def loads_of(run: RunResult | RunSummary) -> Sequence[ServedLoad]:
 def loads_that_fell_behind(run: RunResult | RunSummary) -> list[ServedLoad]:
     """Return the constant-rate workloads with which the network failed to keep up."""
     return [load for load in loads_of(run) if load.keeps_up is False]
+
+
+def loads_without_accepted_calls(run: RunResult | RunSummary) -> list[ServedLoad]:
+    """Return the loads of calls of contracts of which the ledger accepted none."""
+    return [load for load in loads_of(run) if load.has_no_accepted_call]
 
 
 def loads_with_a_passing_backlog(run: RunResult | RunSummary) -> list[ServedLoad]:

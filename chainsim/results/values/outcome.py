@@ -18,6 +18,7 @@ Concern = Literal[
     "unpaid",
     "failed",
     "late",
+    "no-call-accepted",
     "overnight",
     "changed",
     "open",
@@ -47,6 +48,7 @@ Concern = Literal[
 - ``escaped``: Money settled that an order would have blocked, had the faults not delayed the order.
 - ``shortfall``: A vault reported less stock than the tokens that it backs, even if only for a time.
 - ``unpaid``, ``failed``, ``late``: Settlements had that outcome.
+- ``no-call-accepted``: The ledger accepted none of a load's calls of contracts.
 - ``overnight``: Intraday credit was not repaid on its day.
 - ``changed``: The faults changed a balance.
 - ``open``: Money that was planned to move by the end still waits.
@@ -81,10 +83,10 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     """``good``, ``warning`` or ``bad``, for the summary's three closing marks."""
     concerns: tuple[Concern, ...] = ()
     """The run's concerns: ``diverged``, ``escaped``, ``shortfall``, ``unpaid``, ``failed``,
-    ``late``, ``overnight``, ``changed``, ``open``, ``unanswered``, ``missed-bids``, ``extended``,
-    ``censored``, ``resisted``, ``dropped``, ``outage``, ``short-outages``, ``unserved``, ``held``,
-    ``behind``, ``unmet``, ``doubt``, ``untested-order``, ``liveness-not-judged``, ``idle-faults``,
-    ``untested-faults``, ``stuck``."""
+    ``late``, ``no-call-accepted``, ``overnight``, ``changed``, ``open``, ``unanswered``,
+    ``missed-bids``, ``extended``, ``censored``, ``resisted``, ``dropped``, ``outage``,
+    ``short-outages``, ``unserved``, ``held``, ``behind``, ``unmet``, ``doubt``, ``untested-order``,
+    ``liveness-not-judged``, ``idle-faults``, ``untested-faults``, ``stuck``."""
     violated: tuple[Failure, ...] = ()
     """The kinds of property that failed, expected or not. Safety includes money."""
     ignored: tuple[Failure, ...] = ()

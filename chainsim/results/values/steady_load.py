@@ -157,6 +157,8 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     curve: tuple[LoadPoint, ...] = ()
     """If it has stages: up to 120 intervals of equal length, from its start to its last result.
     Each is an array of the interval's end, the offered and the served rate, and p50 and p99."""
+    has_no_accepted_call: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set for a load of calls of contracts, if the ledger accepted none of them."""
 
     @property
     def ends_with_backlog(self) -> bool:

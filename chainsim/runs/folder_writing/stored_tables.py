@@ -49,9 +49,10 @@ def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
     }
     clock = tables.settlements.clock
     # With opening hours, a payment's request also gets columns on whether it met the cut-off.
+    # A call of a contract may have several rows, of which the first counts.
     payments = {
         (batch.plan.origin.client, batch.plan.origin.ticket): batch
-        for batch in (tables.settlements.rows if clock.hours else ())
+        for batch in (reversed(tables.settlements.rows) if clock.hours else ())
         if batch.plan.origin and batch.due.requested_us is not None
     }
     for row in requests.rows:

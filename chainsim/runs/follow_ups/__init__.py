@@ -2,7 +2,8 @@
 
 A *follow-up* is a function from a played run, with its scenario and tables, to a typed value:
 
-- ``baseline`` runs the scenario without faults, to show what the faults cost.
+- ``baseline`` runs the scenario without faults, to show what the faults cost, and what the calls
+  of contracts that they stopped were to move.
 - ``service.probe`` keeps a request waiting under the same faults, to measure the uptime.
 - ``loads.longer_load`` tells whether the network keeps up with a load that was too short to tell.
 - ``loads.bottleneck`` finds what limits a load with which the network doesn't keep up.

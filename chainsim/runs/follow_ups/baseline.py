@@ -1,7 +1,8 @@
 """The *baseline* of a run: the same scenario and seed, but without faults ("undisturbed").
 
 With the setting ``expect.beside``, or a limit on a figure that needs it, a run is compared with its
-baseline to show what the faults cost. Studies that try many faults on one scenario share a single
+baseline to show what the faults cost. The baseline also shows what a contract's call was to move,
+if the faults stopped that call. Studies that try many faults on one scenario share a single
 baseline, and ``paired_runs`` simulates it beside the run.
 """
 
@@ -14,6 +15,7 @@ from msgspec.structs import replace
 from chainsim.results.figures.follow_up_results import FollowUpResults
 from chainsim.results.figures.reference import Reference, baseline_reference
 from chainsim.results.figures.run_result import RunResult
+from chainsim.results.tables.run_tables import Tables
 from chainsim.runs.play import Play
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import BaselineProgress, OnProgress, Progress
@@ -33,6 +35,16 @@ def undisturbed(scenario: Scenario) -> Scenario:
     """A copy of the scenario without faults or expectations; its seed is the same."""
     expect = Expect(liveness="ignore", refusals="report")
     return replace(scenario, faults=(), expect=expect, warnings=None, load_test=None)
+
+
+def may_have_stopped_calls(tables: Tables) -> bool:
+    """Whether a call of a contract that was meant to succeed has not, and a fault may be why."""
+    starts_us = [fault.from_us for fault in tables.requests.history.faults if fault.began]
+    if not starts_us:
+        return False
+    first_fault_us = min(starts_us)
+    rows = (call.row for call in tables.settlements.missed_calls if not call.row.is_void)
+    return any(row.ended_us is None or row.ended_us >= first_fault_us for row in rows)
 
 
 def run_baseline(play: Play, progress: OnProgress) -> Reference:

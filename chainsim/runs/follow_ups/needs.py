@@ -4,10 +4,19 @@ from collections.abc import Iterable
 from typing import Final, Literal
 
 from scenarios.schema import Scenario
-from scenarios.tables.metrics import LOAD_PERCENTILES, LOAD_THROUGHPUT, METRICS, OF_SERVICE
+from scenarios.tables.metrics import (
+    LOAD_PERCENTILES,
+    LOAD_THROUGHPUT,
+    METRICS,
+    OF_SERVICE,
+    OF_SETTLEMENTS,
+)
 
-type FollowUp = Literal["baseline", "service", "longer-load", "overload", "bottleneck", "downtime"]
-"""``overload`` is the longer load, but only for a load test or a load that was served slowly."""
+type FollowUp = Literal[
+    "baseline", "calls", "service", "longer-load", "overload", "bottleneck", "downtime"
+]
+"""``calls`` is the baseline, but only if the faults may have stopped a call of a contract.
+``overload`` is the longer load, but only for a load test or a load that was served slowly."""
 type Needs = frozenset[FollowUp]
 
 NOTHING: Final[Needs] = frozenset()
@@ -20,6 +29,8 @@ def for_figures(names: Iterable[str]) -> Needs:
     for name in names:
         if name in METRICS and METRICS[name].needs_baseline:
             needs.add("baseline")
+        elif name in OF_SETTLEMENTS:
+            needs.add("calls")
         elif name in OF_SERVICE:
             needs.add("service")
         elif name in (LOAD_THROUGHPUT, *LOAD_PERCENTILES.values()):
@@ -34,8 +45,11 @@ def for_expectations(scenario: Scenario) -> Needs:
 
 
 def for_scenario(scenario: Scenario) -> Needs:
-    """The follow-ups that a scenario asks for, with its expectations or with ``expect.beside``."""
+    """The follow-ups that a scenario asks for, with its expectations or with ``expect.beside``, and
+    those without which its table of settlements could lack rows."""
     needs = for_expectations(scenario)
+    if scenario.contracts:
+        needs |= {"calls"}
     return needs if scenario.expect.beside is None else needs | {"baseline"}
 
 

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from chainsim.results.figures.follow_up_results import FollowUpResults
 from chainsim.results.tables.run_tables import Tables
-from chainsim.runs.follow_ups.baseline import BaselineSource
+from chainsim.runs.follow_ups.baseline import BaselineSource, may_have_stopped_calls
 from chainsim.runs.follow_ups.needs import Needs
 from chainsim.runs.play import Play
 from chainsim.simulation.status import OnProgress, Progress
@@ -27,6 +27,8 @@ def follow_up(
     scenario, followed = play.scenario, FollowUpResults()
     if "baseline" in needs:
         followed = replace(followed, baseline=baseline(play, progress))
+    elif "calls" in needs and may_have_stopped_calls(tables):
+        followed = replace(followed, calls=baseline(play, progress))
     if "downtime" in needs and scenario.reliability is not None:
         from chainsim.runs.follow_ups.failover import yearly_downtime
 

@@ -17,6 +17,7 @@ from chainsim.results.judging.outcome import (
     idle_faults,
     loads_that_fell_behind,
     loads_with_a_passing_backlog,
+    loads_without_accepted_calls,
     outcome_of,
     serious_censorship,
     untested_faults,
@@ -68,6 +69,9 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
                 yield Phrase(concern, f"{who} miscalculated a balance{ending}")
         elif concern == "shortfall":  # Only the first; the summary has rows for the others.
             yield Phrase(concern, shortfall_clause(run.shortfalls[0], run.clock))
+        elif concern == "no-call-accepted":
+            calls = plural(sum(load.arrivals for load in loads_without_accepted_calls(run)), "call")
+            yield Phrase(concern, f"the ledger accepted none of a load's {calls}")
         elif concern == "censored":
             yield _censorship(run.faults)
         elif concern == "untested-order":

@@ -34,6 +34,7 @@ REASONS: Final[dict[Concern, str]] = {
     "unpaid": "not all that was due settled",
     "failed": "not all that was due settled",
     "late": "{late} came late",
+    "no-call-accepted": "no call of a load was accepted",
     "overnight": "credit stayed unpaid overnight",
     "changed": "the faults changed final balances",
     "open": "{open} remained open",

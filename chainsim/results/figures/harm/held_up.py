@@ -10,7 +10,9 @@ Waits that arise only because the simulator sends transactions in order don't co
 Amounts are compared within each *business*: an auction or offer, a coupon or redemption, or else a
 single settlement. So a bid that wins in place of another makes up for it, but a payment that
 settles early doesn't make up for an unrelated one that waits. Coupons and redemptions count only as
-far as they are owed; nothing is owed on bonds that the faults left unsold.
+far as they are owed; nothing is owed on bonds that the faults left unsold. The same goes for the
+debts of contracts. What a contract's call moves without the faults waits until the call executes.
+If it then moves other amounts, that is a gain or a loss, and no delay.
 
 A row's ``Comparison`` describes the same settlement in the run without faults. ``minor`` is an
 amount in minor units, such as cents, and a ``unit`` is the currency or asset in which amounts are
@@ -28,6 +30,7 @@ from msgspec.structs import replace
 
 from chainsim.results.comparison.harm import business_key
 from chainsim.results.figures.harm.turns import Senders, Turns, senders_of
+from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.money.obligations import FAILURES
 from chainsim.results.values.money.totals import HoldUp, LongerWaits
@@ -151,7 +154,7 @@ def _waits_in(table: SettlementTable, valuation: Valuation) -> Iterator[HeldAmou
 
 
 def _debts(table: SettlementTable) -> dict[Hashable, int]:
-    """The amount owed on each coupon and redemption, as a cap on what can be held up.
+    """The amount owed on each coupon, redemption and debt, as a cap on what can be held up.
 
     Rows that end the same way in both runs are not counted, since ``_flows`` omits them too. A
     coupon or redemption with an unknown amount gets no cap.
@@ -159,11 +162,11 @@ def _debts(table: SettlementTable) -> dict[Hashable, int]:
     debts: dict[Hashable, int] = {}
     unknown = set()
     for row in table.rows:
-        if row.kind not in ("coupon", "redemption"):
+        if row.kind not in ("coupon", "redemption", "debt"):
             continue
         business = business_key(row, 0)
         debts.setdefault(business, 0)
-        if not row.is_owed:
+        if not row.is_owed or (row.kind == "debt" and row.is_void):
             continue
         for account, minor in row.amounts.items():
             comparison = row.comparisons.get(account)
@@ -196,16 +199,27 @@ def _flows(
     for row in table.rows:
         if row.is_routine_refund:
             continue
+        executed_us = _call_executed_us(row) if row.is_of_contract else None
         for account, comparison in row.comparisons.items():
             business = business_key(row, next(positions))
             plan = table.intended_us(row), senders_of(table, row, account)
             if comparison.settled_us is not None:
                 for asset, minor in row.by_asset(account, comparison.value, valuation):
                     expected[business, asset].append((comparison.settled_us, minor or 0, *plan))
-            if row.settled_us is not None:
+                    if executed_us is not None:
+                        actual[business, asset].append((executed_us, minor or 0, *plan))
+            if row.settled_us is not None and executed_us is None:
                 for asset, minor in row.by_asset(account, row.value(account), valuation):
                     actual[business, asset].append((row.settled_us, minor or 0, *plan))
     return expected, actual
+
+
+def _call_executed_us(row: Movement) -> int | None:
+    """When the call of a contract's payment or trade succeeded; None if it has not."""
+    call = row.plan.origin
+    if row.kind == "debt" or call is None or not call.succeeded:
+        return None
+    return row.settled_us or call.executed_us
 
 
 def _match_waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[HeldAmount]:

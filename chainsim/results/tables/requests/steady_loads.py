@@ -125,6 +125,9 @@ def served_load(scenario: Scenario, requests: Requests, index: int, end_us: int)
         wanted = workload.volume(planned) // HOUR_US
         unplanned = max(0, wanted - len(arrivals_of(requests.planned, index)))
     served = _summarise_load(requests, index, workload, periods)
+    # A refused transfer is a failed settlement, but a refused call has no amount that could fail.
+    if rows and rows[0].type == "CONTRACT_CALL" and not any(row.succeeded for row in rows):
+        served = replace(served, has_no_accepted_call=True)
     return replace(served, unplanned=unplanned, is_tested=bool(scenario.load_test))
 
 

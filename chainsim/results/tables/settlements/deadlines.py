@@ -93,7 +93,7 @@ class Deadlines(NamedTuple):
         no ending                                             open
         ended, and not meant to settle                        void
         ended without settling                                failed
-        settled, but neither owed nor planned                 unplanned
+        settled, but no trade, and neither owed nor planned   unplanned
         settled after its value date, or after its due time   late
         settled                                               on-time
         """
@@ -111,7 +111,9 @@ class Deadlines(NamedTuple):
             return "unsold" if is_auction else "unpaid"
         if ending.kind != "settled":
             return "void" if ending.is_void else "unsold" if is_auction else "failed"
-        if self.clock.timed and row.opened_by and not (row.is_owed or row.plan.origin):
+        # A trade was due to its other side, even if an attacker's call of a contract made it.
+        was_due = row.is_owed or row.plan.origin or row.kind == "trade"
+        if self.clock.timed and row.opened_by and not was_due:
             return "unplanned"
         if due.date and ending.day and ending.day > self.clock.business_date(due.date):
             return "late"

@@ -33,9 +33,11 @@ from chainsim.results.tables.settlements.rows.attempts import (
     planned_sale_times_us,
     unopened_day_payouts,
 )
+from chainsim.results.tables.settlements.rows.contracts import MissedCall
 from chainsim.results.tables.settlements.rows.intentions import Intentions, refusal_of
 from chainsim.results.tables.settlements.rows.planned import (
     Trades,
+    blank_rows_of_calls,
     linked,
     linked_to_calls,
     missing_rows,
@@ -91,7 +93,10 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     sales_us: Mapping[str, int] = {}
     """When each auction or offer was planned to settle."""
     steps: Sequence[RequestRow] = ()
-    """The plan, to which ``Plan.step`` refers; empty unless contracts have made rows."""
+    """The plan, to which ``Plan.step`` refers; empty unless the ledger has contracts."""
+    missed_calls: Sequence[MissedCall] = ()
+    """The planned calls that have not succeeded, and have no rows since their amounts are unknown.
+    ``comparison/calls.py`` finds those."""
     accounts: Mapping[str, Account] = {}
     planned_accounts: Mapping[str, Account] = {}
     """The accounts that moves were to open, even if they did not."""
@@ -260,10 +265,9 @@ class SettlementLog:
         origins = {request.digest: request for request in (*unplanned, *steps) if request.digest}
         # Collect the rows: first those that the ledger has, then those that only the plan has.
         accepted = self._accepted_rows(requests.end_us, deadlines, ended)
-        of_contracts = []
-        if (
-            books.genesis.contracts
-        ):  # The plan can't tell what a call will move, so it adds nothing.
+        of_contracts, missed_calls = [], []
+        if books.genesis.contracts:
+            missed_calls = list(self._missed_calls(steps, intentions, deadlines))
             of_contracts = list(
                 linked_to_calls((row for row in accepted if row.is_of_contract), origins)
             )
@@ -303,7 +307,8 @@ class SettlementLog:
             until_us=max(deadlines.until_us, deadlines.foresees_us),
             end_us=max(requests.end_us, self._scenario.duration if is_idle else 0),
             sales_us=planned_sale_times_us(steps),
-            steps=steps if of_contracts else (),
+            steps=steps if books.genesis.contracts else (),
+            missed_calls=missed_calls,
             accounts=books.accounts,
             planned_accounts=blocking.planned_accounts,
             restrictions_us=dict(blocking.restrictions_us),
@@ -321,6 +326,15 @@ class SettlementLog:
             opening=self._opening,
             closing=books.balances,
         )
+
+    def _missed_calls(
+        self, steps: Sequence[RequestRow], intentions: Intentions, deadlines: Deadlines
+    ) -> Iterator[MissedCall]:
+        blocking = self.register.blocking
+        for row in blank_rows_of_calls(steps, intentions):
+            assert row.plan.origin is not None
+            obstacles = blocking.call_obstacles.get(row.plan.origin.digest, {})
+            yield MissedCall(deadlines.judge(blocking.with_refusal_cause(row)), obstacles)
 
     def _credit_days(self, now_us: int, is_idle: bool) -> Sequence[CreditDay]:
         end_us = self._scenario.duration
@@ -388,6 +402,18 @@ class SettlementLog:
             if isinstance(check, Reconciliation):
                 check.compare(table.moved(), at_us, self._checks)
 
+    def of_later_calls(self, table: SettlementTable, requests: Requests) -> SettlementTable:
+        """Return a table of what contracts have moved by now in the calls that were still open when
+        ``table`` was read. Its rows are not judged."""
+        calls = {}
+        for step in table.steps:
+            later = requests.later.get((step.client, step.ticket))
+            if later and later.succeeded:
+                calls[later.digest] = step
+        moved = (row for row in self.register.ended if row.is_of_contract and row.kind != "debt")
+        rows = [linked(row, calls[row.opened_by]) for row in moved if row.opened_by in calls]
+        return replace(table, rows=rows)
+
     def with_later_ends(
         self, table: SettlementTable, requests: Requests, *, is_idle: bool
     ) -> Iterator[Movement]:
@@ -397,7 +423,8 @@ class SettlementLog:
         settles then may still meet its value date.
         """
         deadlines = self._deadlines(requests, is_idle)
-        known = {row.opened_by: row for row in self._accepted_rows(requests.end_us, deadlines)}
+        accepted = self._accepted_rows(requests.end_us, deadlines)
+        known = {row.opened_by: row for row in accepted if row.kind != "debt"}
         for row in table.rows:
             step = None if row.kind == "debt" else row.plan.origin  # No origin pays its own debt.
             if row.ending or not step or row.outcome == "unsold":
@@ -410,5 +437,7 @@ class SettlementLog:
                 yield deadlines.judge(
                     replace(row, ending=replace(latest.ending, day=None), due=due)
                 )
+            elif row.is_of_contract and step.succeeded:
+                continue  # The call moved nothing after all.
             else:
                 yield deadlines.judge(replace(row, ending=refusal_of(step)))

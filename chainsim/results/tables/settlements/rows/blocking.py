@@ -13,7 +13,7 @@ A freeze on a former account stops that transfer, and so also stops payments fro
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
-from itertools import chain
+from itertools import chain, product
 from typing import Final
 
 from msgspec.structs import replace
@@ -23,6 +23,7 @@ from chainsim.checks.money.eligibility import valid_claims
 from chainsim.checks.money.holder_limits import check_holding_period, may_deliver
 from chainsim.checks.results import transaction_body_of
 from chainsim.results.tables.settlements.movement import Leg, Movement
+from chainsim.results.tables.settlements.rows.contracts import Obstacles
 from chainsim.results.tables.settlements.rows.deals import leg_of
 from chainsim.results.tables.settlements.rows.requested import changes_custodian, requested_movement
 from chainsim.results.values.money.orders import AuthorityOrder
@@ -54,6 +55,8 @@ class Blocking:
         """(account, asset) -> the total amount that was seized."""
         self._refusal_causes: Final[dict[Digest | str, AuthorityOrder]] = {}
         """Request digest or trade id -> the order that made the ledger refuse it."""
+        self.call_obstacles: Final[dict[Digest, Obstacles]] = {}
+        """The digest of a refused call of a contract -> the orders that may have stopped it."""
         self._lockouts: Final[dict[str, AuthorityOrder]] = {}
         """Party -> the order that replaced the party's original key. The party's client still signs
         with the original key, so its requests fail."""
@@ -174,6 +177,10 @@ class Blocking:
 
         The search must happen at once, because the order may be lifted before the run ends.
         """
+        if receipt.type == "CONTRACT_CALL":
+            if receipt.code != codes.E_CONTRACT:  # With that code, the contract itself refused.
+                self.call_obstacles[request.digest] = self._obstacles(receipt.code)
+            return
         body = transaction_body_of(request)
         key: Digest | str = request.digest
         legs: list[Leg] = []
@@ -194,6 +201,37 @@ class Blocking:
             order = self._minting_bans.get((receipt.client, body.amount.asset))
         if order:
             self._refusal_causes[key] = order
+
+    def _obstacles(self, code: str) -> Obstacles:
+        """Return all transfers that an order in force would refuse with ``code``.
+
+        A refused call doesn't say what it was to move. So this tries each asset by itself, and with
+        each account under an order as payer and as payee, for just more than the free balance.
+        """
+        books = self._books
+        sides = [("", "")]
+        for account in self._accounts_under_orders():
+            sides += [(account, ""), ("", account)]
+        obstacles = {}
+        for (source, target), asset in product(
+            sides, (*books.genesis.currencies, *books.securities)
+        ):
+            amount = books.balances.get((source, asset, "free"), 0) + 1
+            if order := self._order_against([Leg(source, target, asset, amount)], code):
+                obstacles[source, target, asset] = order
+        return obstacles
+
+    def _accounts_under_orders(self) -> Iterator[str]:
+        """Yield the accounts that an order has named, or whose owner or custodian it has named."""
+        books = self._books
+        named = {target for _, target in self._latest_orders}
+        named.update(subject for subject, _, _ in self._revoked)
+        named.update(account for account, _ in books.orders)
+        named.update(account or party for account, party in books.full_freezes)
+        named.discard("")
+        for account in books.accounts.values():
+            if not named.isdisjoint((account.id, account.owner, account.custodian)):
+                yield account.id
 
     def _series_of(self, bid: tx.Bid | tx.BidReveal | tx.Subscribe) -> str:
         """Return the id of the series that a bid is for; "" if its auction or offer is unknown."""

@@ -4,10 +4,12 @@ The rows (``Movement``) come from the notes of receipts, so they need no contrac
 or a trade settles as its call executes, and is no obligation. A *debt* is one: a contract has
 stated who must pay what by when. Each paid part of a debt is a row, in place of the payment or
 trade that paid it, and so is the rest. A debt's rows therefore always add up to its amount.
+
+A call that is refused or never executes leaves no notes, and is only listed as a ``MissedCall``.
 """
 
-from collections.abc import Iterator
-from typing import Final
+from collections.abc import Iterator, Mapping
+from typing import Final, NamedTuple
 
 import msgspec
 from msgspec.structs import replace
@@ -16,6 +18,7 @@ from chainsim.checks.money.books import Books
 from chainsim.results.tables.settlements.movement import Due, Goods, Leg, Movement
 from chainsim.results.tables.settlements.rows import deals
 from chainsim.results.values.money.ending import Ending
+from chainsim.results.values.money.orders import AuthorityOrder
 from chainsim.support.text.amounts import unit_of
 from consensus.types import Digest
 from nodes.ledger.values import contract_records as records
@@ -23,6 +26,29 @@ from nodes.ledger.values.receipts import Receipt
 
 _SETTLED: Final = Ending("settled")
 _UNPAID_ENDINGS: Final = {"cancelled": Ending("forgiven"), "defaulted": Ending("written-off")}
+
+type Obstacles = Mapping[tuple[str, str, str], AuthorityOrder]
+"""(source, target, asset) -> the authority's order, such as a freeze, that stops such a transfer.
+An empty source or target stands for any account."""
+
+
+class MissedCall(NamedTuple):
+    """A planned call that was refused or has not executed, so that its amounts are unknown."""
+
+    row: Movement
+    """The judged row of a transfer in the call's place, without accounts or an amount."""
+    obstacles: Obstacles
+    """The orders that were in force when the ledger refused the call, and that fit its code."""
+
+    def order_against(self, row: Movement) -> AuthorityOrder | None:
+        """The order that stopped the call, given that it was to settle ``row``."""
+        for account in row.amounts:
+            for source, target, asset, _ in row.legs(account):
+                for key in ((source, "", asset), ("", target, asset), ("", "", asset)):
+                    if key in self.obstacles:
+                        return self.obstacles[key]
+        # An order may also stop the sender whatever it moves, by replacing its key.
+        return next(iter(self.row.blocked_by.values()), None)
 
 
 class ContractRows:

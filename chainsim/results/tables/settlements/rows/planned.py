@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.money.books import Books
 from chainsim.results.history.request_log import RequestRow
-from chainsim.results.tables.settlements.movement import Movement, Plan
+from chainsim.results.tables.settlements.movement import Due, Movement, Plan
 from chainsim.results.tables.settlements.rows.intentions import Intentions, refusal_of
 from chainsim.results.tables.settlements.rows.requested import REQUESTING, requested_movement
 from chainsim.results.values.money.ending import Ending
@@ -72,6 +72,24 @@ def missing_rows(
                 is_owed = not step.code or step.is_faked or came_too_late(row)
                 row = replace(row, is_owed=is_owed, is_binding=False)
             yield row
+
+
+def blank_rows_of_calls(steps: Iterable[RequestRow], intentions: Intentions) -> Iterator[Movement]:
+    """Yields a row for each call in ``steps`` that has not succeeded. It is that of a transfer, but
+    has no accounts or amount, since the plan can't tell what a contract will move."""
+    for step in steps:
+        if step.type == "CONTRACT_CALL" and not step.succeeded:
+            row = Movement(
+                kind="transfer",
+                amounts={"": None},
+                currency="",
+                is_owed=False,
+                is_binding=False,
+                is_of_contract=True,
+                due=Due(requested_us=step.due_us),
+                ending=refusal_of(step),
+            )
+            yield linked(row, step).excused(intentions.excuse(step))
 
 
 def came_too_late(row: Movement) -> bool:
