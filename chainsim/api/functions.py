@@ -41,7 +41,7 @@ from chainsim.studies.stress.outages.ranges import is_range
 from chainsim.studies.stress.outages.variants import Variants
 from chainsim.studies.stress.runs import MAX_SEED, Runs
 from chainsim.support.exit_codes import Refused
-from chainsim.support.text.hints import with_keyword_hints
+from chainsim.support.text.hints import public_function
 from chainsim.users_protocols.external import commands
 from scenarios.files.summary import FileSummary
 from scenarios.loading.stage1_read.by_hand import SWEEP
@@ -51,7 +51,7 @@ from scenarios.support import shell
 __all__ = ["attack", "load", "open_run", "run", "stress", "sweep", "vary"]
 
 
-@with_keyword_hints
+@public_function
 def vary(
     scenario: Source,
     values: Mapping[str, Iterable[object]],
@@ -137,7 +137,7 @@ def _attach_runs_on_stop(runs: Runs, result: Callable[[], Variation]) -> Iterato
         raise
 
 
-@with_keyword_hints
+@public_function
 def attack(
     scenario: Source,
     who: str | Iterable[str],
@@ -178,7 +178,7 @@ def attack(
     return AttackTest(job.save(), job.folder)
 
 
-@with_keyword_hints
+@public_function
 def stress(
     scenario: Source,
     settings: Settings = (),
@@ -236,7 +236,7 @@ def stress(
         return result()
 
 
-@with_keyword_hints
+@public_function
 def sweep(
     scenario: Source,
     settings: Settings = (),

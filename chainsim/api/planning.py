@@ -25,13 +25,13 @@ from chainsim.api.seats import Seats
 from chainsim.api.values import Settings, as_text
 from chainsim.studies.planning.trades import Kind
 from chainsim.studies.planning.variation import Point
-from chainsim.support.text.hints import with_keyword_hints
+from chainsim.support.text.hints import public_function
 from chainsim.support.user_warnings import warn_of_scenario
 from chainsim.users_protocols.external import commands
 from scenarios.schema import Scenario
 
 
-@with_keyword_hints
+@public_function
 def seats(
     scenario: Source,
     settings: Settings = (),
@@ -67,7 +67,7 @@ def seats(
     return result
 
 
-@with_keyword_hints
+@public_function
 def costs(
     scenario: Source,
     settings: Settings = (),
@@ -101,7 +101,7 @@ def costs(
         return price(loaded, source, volume, kind, years, market_hours, business_days)
 
 
-@with_keyword_hints
+@public_function
 def capacity(
     scenario: Source,
     path: str,

@@ -27,7 +27,7 @@ from chainsim.api.values import Settings, as_text
 from chainsim.results.storage import run_folder
 from chainsim.runs.folder_writing.recorded import RunFailed, record, record_steps
 from chainsim.support.exit_codes import Refused
-from chainsim.support.text.hints import with_keyword_hints
+from chainsim.support.text.hints import public_function
 from chainsim.trace.recorder import Level
 from chainsim.users_protocols.external import commands
 from consensus.declaring.lookup import without_users_code
@@ -37,7 +37,7 @@ from scenarios.loading.stage1_read.by_hand import DURATION, RATE, SANDBOX
 from scenarios.schema import Scenario
 
 
-@with_keyword_hints
+@public_function
 def load(
     scenario: Source,
     settings: Settings = (),
@@ -77,7 +77,7 @@ def load(
         )[0]
 
 
-@with_keyword_hints
+@public_function
 def run(
     scenario: Source | None = None,
     settings: Settings = (),
@@ -150,7 +150,7 @@ def _run(
     return Run(scenario, summary, files, result, inputs)
 
 
-@with_keyword_hints
+@public_function
 def open_run(run: str | os.PathLike[str] = run_folder.LAST, *, trusted_code: str = "") -> Run:
     """Returns a stored ``Run`` without running anything. ``run`` is its folder, a prefix of its
     name in ``runs/``, or ``@last``. ``trusted_code`` is ``--exec``: the ``module:Class`` of its

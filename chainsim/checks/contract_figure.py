@@ -6,6 +6,7 @@ from typing import Final
 import msgspec
 
 from chainsim.support.text.quantities import seconds
+from consensus.support.decimals import standard_context
 from scenarios.tables.contract_bound import ContractBound, FigureKind
 from scenarios.tables.metrics import OPERATORS
 
@@ -39,6 +40,10 @@ class ContractFigure(msgspec.Struct, frozen=True, kw_only=True):
 
     def format(self, value: Decimal) -> str:
         """Round any value in this figure's unit for people."""
+        with standard_context():  # A user's program may print the figure.
+            return self._rounded_text(value)
+
+    def _rounded_text(self, value: Decimal) -> str:
         if self.kind == "duration":
             return ("-" if value < 0 else "") + seconds(int(abs(value)))
         places = max(2, SHOWN_DIGITS - 1 - value.adjusted())

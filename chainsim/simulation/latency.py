@@ -9,13 +9,14 @@ converts a quantile to a link's latency.
 
 import csv
 from collections.abc import Collection
-from decimal import ROUND_HALF_EVEN, Context, Decimal
+from decimal import ROUND_HALF_EVEN, Decimal
 from functools import cache
 from importlib import resources
 from typing import Final
 
 import msgspec
 
+from consensus.support.decimals import decimal_context
 from scenarios import schema
 from scenarios.places import cities
 from scenarios.places.cities import CityMatrix
@@ -28,7 +29,7 @@ SCALE_BITS: Final = 20
 SCALE: Final = 1 << SCALE_BITS
 """The value 1 in the fixed-point format of the quantile tables."""
 
-_CONTEXT: Final = Context(prec=34, rounding=ROUND_HALF_EVEN)
+_CONTEXT: Final = decimal_context(34)
 _Z99: Final = Decimal("2.326347874040841100885606163346912")
 """The 99th percentile of the standard normal."""
 

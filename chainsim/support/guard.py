@@ -2,6 +2,7 @@
 
 ``Guard.call`` wraps each call of a user's ``Node``, ``Check`` or ``Attack``, and the import of its
 module. It sends prints to standard error, ends endless loops, and turns ``sys.exit`` into an error.
+Each call gets a standard decimal context, and its changes to that context end with it.
 ``make_error_picklable`` and ``picklable_error`` make sure that a user's exception can be pickled,
 so that a worker process can report it.
 
@@ -24,6 +25,7 @@ from chainsim.support import stopping
 from chainsim.support.exit_codes import Refused
 from chainsim.support.system.timers import GUARD_TIMER
 from consensus.declaring.lookup import guard_users_code
+from consensus.support.decimals import standard_context
 
 TIMEOUT_VARIABLE: Final = "CHAINSIM_EXEC_TIMEOUT"
 TIMEOUT_S: Final = 10.0
@@ -128,7 +130,7 @@ class Guard:
         """Call a user's function. Each of its failures raises an ordinary ``Exception``, whose
         traceback ends in the user's line."""
         try:
-            with self:
+            with self, standard_context():
                 return function(*arguments)
         except EndlessHandler as error:
             error.restore_lines()

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from chainsim.support.exit_codes import Refused
-from chainsim.support.text.hints import with_keyword_hints
+from chainsim.support.text.hints import public_function
 from scenarios.verbs.spec import VerbError
 
 
@@ -32,7 +32,7 @@ def explains_unknown_arguments[**P, T](create: Callable[P, T]) -> Callable[P, T]
     """Decorate a function that creates clusters, so that its error for an unknown keyword also
     points to the argument ``settings``."""
     advice = 'Give the fields of a scenario as settings={"consensus.window": 16}'
-    return with_keyword_hints(create, UnknownArgument, advice)
+    return public_function(create, UnknownArgument, advice)
 
 
 def unwrap_exception_group(error: BaseException) -> BaseException:

@@ -41,6 +41,7 @@ from chainsim.testing.random_scenarios.generator import (
 )
 from chainsim.users_protocols.external.commands import resolved_name
 from consensus.declaring.lookup import DEFAULT, declaration_of
+from consensus.support.decimals import standard_context
 from consensus.types import max_faulty
 from nodes.ledger.transactions import Money, Transaction, Transfer
 from scenarios.faults import Fault
@@ -80,8 +81,9 @@ def scenarios(draw: st.DrawFn, protocols: tuple[str, ...] = PROTOCOLS) -> Scenar
     quorum (see ``random_scenarios.generator.ends_without_quorum``).
     """
     choices = _Choices(draw)
-    scenario = draw_scenario(choices, protocols)
-    return validated(with_transport(choices, scenario))
+    with standard_context():
+        scenario = draw_scenario(choices, protocols)
+        return validated(with_transport(choices, scenario))
 
 
 @st.composite

@@ -17,6 +17,7 @@ from typing import Any
 
 import msgspec
 
+from consensus.support.decimals import standard_context
 from nodes.ledger.conventions.currencies import amount
 from scenarios.errors import escape_unprintable
 from scenarios.files.advice import Advice
@@ -132,7 +133,8 @@ class FileSummary(msgspec.Struct, kw_only=True):
             )
         lines += [f"  {note}" for note in self.notes]
         for asset, (count, change) in self.rounded.items():
-            total = f"{change.normalize():+,f} {self.currencies.get(asset, asset)}"
+            with standard_context():  # A user's program may print the summary.
+                total = f"{change.normalize():+,f} {self.currencies.get(asset, asset)}"
             lines.append(f"  rounded amounts of {asset}: {count:,}; the total changes by {total}")
         lines += [f"  warning: {warning}" for warning in self.warnings]
         # The lines quote the file, so ``escape_unprintable`` makes control characters harmless.

@@ -1,8 +1,10 @@
 """Exact decimal arithmetic for the parsers of quantities and amounts."""
 
 import re
-from decimal import Context, Decimal, Inexact, InvalidOperation, Overflow
+from decimal import Decimal, Inexact, InvalidOperation, Overflow
 from typing import Any, Final
+
+from consensus.support.decimals import decimal_context
 
 _LARGEST: Final = 10**18
 """Larger quantities are rejected, because they would overflow 64 bits downstream."""
@@ -14,7 +16,7 @@ class UnitError(ValueError):
     """Raised for an invalid quantity; the message describes the expected format."""
 
 
-EXACT: Final = Context(prec=100, traps=[Inexact, InvalidOperation, Overflow])
+EXACT: Final = decimal_context(100, traps=[Inexact, InvalidOperation, Overflow])
 """A decimal context that raises instead of rounding."""
 
 

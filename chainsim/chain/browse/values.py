@@ -21,6 +21,7 @@ from chainsim.chain.browse.statement_values import Amount, Statement
 from chainsim.chain.browse.token_values import TokenValue
 from chainsim.results.values.reserves import Backing
 from chainsim.support.text.hints import HasNoTruthValue
+from consensus.support.decimals import standard_context
 from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.outcomes.custody import Custody
 from nodes.ledger.values.row_keys import RowKey
@@ -73,7 +74,8 @@ class Shown(msgspec.Struct, frozen=True, dict=True, tag_field="kind", tag=str.lo
         """The value in words, with about ``limit`` rows of each list, or with all."""
         if "_draw" not in self.__dict__:  # a copy has only the fields
             return Screen(super().__repr__(), ())
-        screen: Screen = self.__dict__["_draw"](self, limit)
+        with standard_context():  # A user's program may print the value.
+            screen: Screen = self.__dict__["_draw"](self, limit)
         return screen
 
     def __repr__(self) -> str:

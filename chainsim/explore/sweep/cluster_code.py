@@ -18,6 +18,7 @@ from chainsim.support.exit_codes import Interrupted
 from chainsim.support.stopping import Abandoned, cancel_when
 from chainsim.users_protocols.external.protocol_code import UNKNOWN, Fingerprint, fingerprint_of
 from consensus.errors import ConfigurationError
+from consensus.support.decimals import standard_context
 
 PACKAGES: Final = ("chainsim", "consensus", "nodes", "scenarios")
 SUFFIXES: Final = (".py", ".csv", ".toml", ".json")
@@ -136,4 +137,5 @@ def call_verified(code: Code, fn: Callable[..., Any], *args: Any) -> tuple[Any, 
 def _call(code: Code, fn: Callable[..., Any], *args: Any) -> Any:
     if difference := _describe_difference(code):
         raise BrokenExecutor(f"a worker has changed during the sweep, and now {difference}")
-    return fn(*args)
+    with standard_context():
+        return fn(*args)

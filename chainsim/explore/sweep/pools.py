@@ -23,6 +23,7 @@ from chainsim.support.system import own_python
 from chainsim.support.system.children import MAX_WORKERS
 from chainsim.support.system.signals import sigint_blocked
 from chainsim.users_protocols.external.commands import allowed_commands, call_allowing
+from consensus.support.decimals import standard_context
 
 FORECAST_S: Final = 2.0
 """Forecasts of the remaining work are ignored for this long, since the first seeds are slow."""
@@ -171,7 +172,8 @@ def _prepare_worker() -> None:
 def _call_in_worker(*args: Any, **kwargs: Any) -> Any:
     """Run a task with the parent's allowed commands, and make its exception fit for pickling."""
     try:
-        return call_allowing(*args, **kwargs)
+        with standard_context():  # The user's script may have run here, and changed the context.
+            return call_allowing(*args, **kwargs)
     except Exception as error:
         if (sent := picklable_error(error)) is error:
             raise

@@ -6,12 +6,13 @@ holder of the security, and receives the cash from the taker, its issuer.
 """
 
 from collections.abc import Callable
-from decimal import Context, Decimal
+from decimal import Decimal
 from typing import Final
 
 from chainsim.support.text.amounts import Units
 from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.subjects import Subjects
+from consensus.support.decimals import decimal_context
 from nodes.ledger.conventions.currencies import CURRENCIES, decimal_places_of
 from nodes.ledger.outcomes.settled_deals import SettledDeal, SettledKind
 
@@ -35,7 +36,7 @@ DEAL_LINES: Final[dict[SettledKind, str]] = {
 }
 """The template of the line for each kind of deal. ``sender`` is the party that sent the
 transaction."""
-_PRICES: Final = Context(prec=10)
+_PRICES: Final = decimal_context(10)
 
 
 def to_major_units(minor: int, asset: str, units: Units) -> Decimal:

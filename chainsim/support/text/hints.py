@@ -1,5 +1,6 @@
 """Adds the valid names to the error that a user gets for an unknown attribute or keyword argument,
-or for a truth value that an object lacks.
+or for a truth value that an object lacks. Since all calls of a user's program pass through here,
+this module also shields chainsim from that program's decimal context.
 
 Only the objects of the Python API and of the test kit (``chainsim.testing``) give such hints. The
 simulator's internal objects don't, because a ``__getattr__`` can slow every read of an attribute.
@@ -10,15 +11,20 @@ Nor do the classes that users subclass, since users choose their attributes.
 
 import inspect
 from collections.abc import Callable, Mapping, Sequence
-from functools import cache, wraps
-from typing import TYPE_CHECKING, Any, ClassVar, cast
+from functools import cache, cached_property, wraps
+from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
 
+from consensus.support.decimals import standard_context
 from scenarios.errors import lines_by_group, typo_hint
+
+_CALLED_BY_PYTHON: Final = ("__init__", "__repr__", "__str__", "_repr_html_")
+"""The methods that are public although their names begin with an underscore."""
 
 
 class GivesHints:
     """Base class of objects that list their attributes when asked for an unknown one, and whose
-    constructor and public methods list their keywords likewise."""
+    constructor and public methods list their keywords likewise. Those methods, and public
+    properties, compute in a standard decimal context."""
 
     __slots__ = ()  # so that a struct can inherit from it
 
@@ -26,10 +32,15 @@ class GivesHints:
         super().__init_subclass__(**options)
         if not cls.__module__.startswith("chainsim."):
             return  # a user's subclass stays as it was written
-        for name, method in list(vars(cls).items()):
-            is_public = name == "__init__" or not name.startswith("_")
-            if is_public and inspect.isfunction(method):
-                setattr(cls, name, with_keyword_hints(method))
+        for name, member in list(vars(cls).items()):
+            if name.startswith("_") and name not in _CALLED_BY_PYTHON:
+                continue
+            if inspect.isfunction(member):
+                setattr(cls, name, public_function(member))
+            elif isinstance(member, property) and member.fget is not None:
+                setattr(cls, name, member.getter(public_function(member.fget)))
+            elif isinstance(member, cached_property):
+                member.func = public_function(member.func)
 
     if not TYPE_CHECKING:  # a type checker would accept every name
 
@@ -81,11 +92,11 @@ def _unknown_attribute(owner: object, name: str, groups: Mapping[str, Sequence[s
     return "\n  ".join([problem + typo_hint(name, public), *lines_by_group(sections)])
 
 
-def with_keyword_hints[C: Callable[..., Any]](
+def public_function[C: Callable[..., Any]](
     function: C, error: type[TypeError] = TypeError, advice: str = ""
 ) -> C:
-    """Wrap a function so that an unknown keyword raises ``error``, which lists the function's
-    keywords and ends with ``advice``."""
+    """Wrap a function that users call. It computes in a standard decimal context. An unknown
+    keyword raises ``error``, which lists the function's keywords and ends with ``advice``."""
 
     def refuse_unknown_keywords(options: Mapping[str, object]) -> None:
         __tracebackhide__ = True
@@ -100,12 +111,14 @@ def with_keyword_hints[C: Callable[..., Any]](
     def call(*arguments: object, **options: object) -> object:
         __tracebackhide__ = True
         refuse_unknown_keywords(options)
-        return function(*arguments, **options)
+        with standard_context():
+            return function(*arguments, **options)
 
     async def call_async(*arguments: object, **options: object) -> object:
         __tracebackhide__ = True
         refuse_unknown_keywords(options)
-        return await function(*arguments, **options)
+        with standard_context():
+            return await function(*arguments, **options)
 
     return cast(C, wraps(function)(call_async if inspect.iscoroutinefunction(function) else call))
 

@@ -25,6 +25,7 @@ from chainsim.testing.trio_tests.trio_seed import (
     require_private_names,
     seeded_scheduler,
 )
+from consensus.support.decimals import standard_context
 
 ROUNDING_S: Final = 0.5e-6
 """Deadlines are rounded to microseconds, so that errors of floats can't reorder tasks."""
@@ -205,7 +206,8 @@ class NetworkClock(trio.abc.Clock, trio.abc.Instrument):
         while True:
             self._idle = trio.Event()
             await self._idle.wait()
-            driver.advance()
+            with standard_context():
+                driver.advance()
             if not driver.stalls:
                 notice_s = _real_s() + NOTICE_S
             elif _real_s() >= notice_s:

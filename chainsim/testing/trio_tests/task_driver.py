@@ -26,6 +26,7 @@ from chainsim.testing.parties.pending import Pending
 from chainsim.testing.parties.session import READ_US, Controls
 from chainsim.testing.trio_tests.stalls import STALL_RETRIES, STALL_WAKE_UPS, Stall
 from chainsim.testing.trio_tests.trio_seed import timers
+from consensus.support.decimals import standard_context
 from scenarios.values.client_ids import party_of
 
 STALL_US: Final = 300_000_000
@@ -88,7 +89,8 @@ class TaskDriver:
             if threading.current_thread() is not self._thread:
                 raise WrongUse("another thread must call a party through `trio.from_thread.run`")
             await trio.lowlevel.checkpoint_if_cancelled()
-            return await call()
+            with standard_context():
+                return await call()
 
         self._unawaited[call] = party_call()
         return self._unawaited[call]

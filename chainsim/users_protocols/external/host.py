@@ -29,6 +29,7 @@ from chainsim.users_protocols.external.node_class import greeting_of
 from chainsim.users_protocols.external.port import Port
 from chainsim.users_protocols.external.values import Codec
 from consensus.declaring.lookup import find_protocol
+from consensus.support.decimals import standard_context
 
 EVENT: Final = msgspec.json.Decoder(wire.NodeEvent)
 FRAMES_SHOWN: Final = 20
@@ -81,7 +82,7 @@ class ObjectHost:
         port.is_handling = True
         port.deferred = 0
         try:
-            with self._guard:
+            with self._guard, standard_context():
                 self._dispatch(event, port)
         except BaseException as error:
             self.keep_error(error, port.boot.id)
@@ -128,7 +129,7 @@ class ObjectHost:
         running = self.running()
         peers = next(iter(self._ports.values())).boot.peers
         honest = [running[peer] for peer in peers if peer in running and peer not in byzantine]
-        with self._guard:
+        with self._guard, standard_context():
             return self.violation_among(honest)
 
     def violation_among(self, honest: list[Node]) -> str:

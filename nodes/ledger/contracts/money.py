@@ -1,15 +1,20 @@
 """``Money``, with which a contract computes, and its conversion to the ledger's minor units."""
 
 from decimal import Decimal
+from typing import Final
 
 import msgspec
 from msgspec.structs import force_setattr
 
+from consensus.support.decimals import decimal_context
 from nodes.ledger.context import TxContext
 from nodes.ledger.conventions.currencies import commodity_unit, decimal_places_of
 from nodes.ledger.values.codes import E_CURRENCY, Refused
 
 type Factor = Decimal | int
+
+_DECIMALS: Final = decimal_context()
+"""Does all arithmetic here, since a contract may call it under a decimal context of its own."""
 
 
 class Money(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -33,25 +38,25 @@ class Money(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         return bool(self.amount)
 
     def __neg__(self) -> Money:
-        return Money(-self.amount, self.asset)
+        return Money(_DECIMALS.minus(self.amount), self.asset)
 
     def __add__(self, other: Money) -> Money:
-        return Money(self.amount + self._amount_of(other), self.asset)
+        return Money(_DECIMALS.add(self.amount, self._amount_of(other)), self.asset)
 
     def __radd__(self, other: int) -> Money:
         """Lets ``sum`` begin with its default of 0."""
         return self if other == 0 else NotImplemented
 
     def __sub__(self, other: Money) -> Money:
-        return Money(self.amount - self._amount_of(other), self.asset)
+        return Money(_DECIMALS.subtract(self.amount, self._amount_of(other)), self.asset)
 
     def __mul__(self, factor: Factor) -> Money:
-        return Money(self.amount * _exact(factor), self.asset)
+        return Money(_DECIMALS.multiply(self.amount, _exact(factor)), self.asset)
 
     __rmul__ = __mul__
 
     def __truediv__(self, divisor: Factor) -> Money:
-        return Money(self.amount / _exact(divisor), self.asset)
+        return Money(_DECIMALS.divide(self.amount, _exact(divisor)), self.asset)
 
     def __lt__(self, other: Money) -> bool:
         return self.amount < self._amount_of(other)
@@ -87,12 +92,12 @@ def minor_units(ctx: TxContext, money: Money) -> int:
     """An amount in minor units. It is rounded down, so the parts of a hold never exceed it."""
     if not isinstance(money, Money):
         raise TypeError(f'expected Money, like Money(5, "USD"), got {money!r}')
-    return int(money.amount.scaleb(_decimal_places(ctx, money.asset)))
+    return int(_DECIMALS.scaleb(money.amount, _decimal_places(ctx, money.asset)))
 
 
 def money_of(ctx: TxContext, minor: int, asset: str) -> Money:
     """The inverse of ``minor_units``."""
-    return Money(Decimal(minor).scaleb(-_decimal_places(ctx, asset)), asset)
+    return Money(_DECIMALS.scaleb(minor, -_decimal_places(ctx, asset)), asset)
 
 
 def unit_of(ctx: TxContext, asset: str) -> str:

@@ -9,13 +9,15 @@ is in percent, as ``Decimal``.
 """
 
 from collections.abc import Callable, Sequence
-from decimal import ROUND_HALF_UP, Context, Decimal, localcontext
+from decimal import ROUND_HALF_UP, Decimal, localcontext
 from fractions import Fraction
 from functools import cache
 from typing import Final, NamedTuple
 
+from consensus.support.decimals import decimal_context
+
 PRECISION: Final = 50
-CONTEXT: Final = Context(prec=PRECISION)
+CONTEXT: Final = decimal_context(PRECISION)
 UNIT_E4: Final = 10_000
 """Prices, percentages and rates count units of 10^-4."""
 PER_100_E4: Final = 100 * UNIT_E4

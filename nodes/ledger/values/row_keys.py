@@ -1,8 +1,10 @@
 """Writes the key of a row in a contract's table as a text that sorts as the key does."""
 
 import re
-from decimal import Context, Decimal
+from decimal import Decimal
 from typing import Final
+
+from consensus.support.decimals import decimal_context
 
 type KeyPart = int | Decimal | str
 type RowKey = KeyPart | tuple[KeyPart, ...]
@@ -19,7 +21,7 @@ _DIGITS: Final = 20
 """A number has at most this many digits before its decimal point, and as many after it."""
 _OFFSET: Final = 5 * 10 ** (2 * _DIGITS)
 """Makes every scaled number positive, and gives all of them equally many digits."""
-_EXACT: Final = Context(prec=4 * _DIGITS)
+_EXACT: Final = decimal_context(4 * _DIGITS)
 
 
 def key_text(key: RowKey) -> str:

@@ -2,8 +2,10 @@
 
 import re
 from collections.abc import Iterator
-from decimal import ROUND_HALF_EVEN, Context, Decimal
+from decimal import Decimal
 from typing import Final
+
+from consensus.support.decimals import decimal_context
 
 MAX_RUNS: Final = 16
 """Maximum number of values that a search tries, besides the two ends of the range."""
@@ -104,7 +106,7 @@ class Bisection:
         return self._round_value(middle)
 
     def _round_value(self, number: Decimal) -> Decimal:
-        number = Context(prec=3, rounding=ROUND_HALF_EVEN).plus(number)
+        number = decimal_context(3).plus(number)
         if self._unit == "/s" and number < 1 / TOLERANCE:  # whole numbers would be too coarse
             return round(number, 2)
         return number.to_integral_value() if self._integral else number

@@ -23,6 +23,7 @@ from chainsim.studies.planning.capacity.trials import (
     Trial,
     Trials,
 )
+from consensus.support.decimals import decimal_context
 from scenarios.tables.metrics import LOAD_PERCENTILES
 
 MILD_OVERLOAD: Final = Decimal("1.15")
@@ -31,7 +32,7 @@ PREDICTED_MARGIN: Final = Decimal("0.03")
 """A predicted candidate is this share below the rate served: the usual error in measuring it."""
 SCREENING_TOLERANCE: Final = Decimal("0.05")
 """The precision of a bisection with short loads, which can't tell closer rates apart."""
-STEP_DOWN: Final = MAX_BACKLOG_DEDUCTION + TOLERANCE
+STEP_DOWN: Final = decimal_context().add(MAX_BACKLOG_DEDUCTION, TOLERANCE)
 """The share (12 %) by which to lower a predicted rate that failed. A smaller step is not worth its
 long run: the safety margins may take 10 % and 2 % off a failed rate anyway."""
 PREDICTED_TOLERANCE: Final = Decimal("0.15")
