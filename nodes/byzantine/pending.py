@@ -45,12 +45,13 @@ def own_call(genesis: Genesis, party: str, name: str, arguments: Mapping[str, ob
     """Build the call ``contract.method`` of ``party``. A mistake raises ``ValueError`` or
     ``TypeError``, since the ledger's refusal would make the attack seem harmless."""
     from nodes.ledger.contracts.program import arguments_type, marked_methods
+    from nodes.ledger.contracts.row_format import with_sorted_sets
 
     id_, _, method = name.partition(".")
     program = program_of(genesis, id_)
     if method not in (known := marked_methods(program.kind, "call")):
         raise ValueError(f'{id_} has no call "{method}"; it has {", ".join(known)}')
-    text = msgspec.json.encode(arguments, order="deterministic").decode()
+    text = msgspec.json.encode(with_sorted_sets(dict(sorted(arguments.items())))).decode()
     if len(text) > MAX_ARGUMENTS_LENGTH:
         raise ValueError(f"the arguments may have at most {MAX_ARGUMENTS_LENGTH:,} characters")
     try:

@@ -13,7 +13,7 @@ Besides the state, the ledger keeps the *reply table*: each party's recently use
 trees, and validators compare their *roots*. "Rule N" refers to the numbered rules of PBFT.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from consensus.crypto import Verifier
@@ -74,6 +74,8 @@ class Ledger:
         """
         self.genesis: Final = genesis
         self.height = 0
+        self.last_changes: Mapping[Key, object] = {}
+        """The entries that the last executed block wrote, with None for those that it deleted."""
         self._is_deployed: Final = is_deployed
         self._has_roots: Final = has_roots
         self._memo = memo
@@ -103,6 +105,7 @@ class Ledger:
         self._state.adopt(execution.changes, execution.tree)
         self._replies.adopt(execution.windows, execution.reply_tree)
         self.height = height
+        self.last_changes = execution.changes
         return execution.outcome
 
     def _execution(self, height: int, parent_time_us: int, batch: Batch) -> Execution:

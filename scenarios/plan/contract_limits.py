@@ -13,11 +13,13 @@ from types import NoneType
 from typing import Final, get_args, get_type_hints
 
 from consensus.declaring.lookup import is_withheld
+from nodes.ledger.contracts.hints import type_behind
 from nodes.ledger.contracts.money import Money
 from nodes.ledger.contracts.program import marked_methods
 from nodes.ledger.genesis import Genesis
 from scenarios.errors import ScenarioError, quoted, typo_hint
-from scenarios.plan.contracts import contract_class, read_money
+from scenarios.plan.contract_values import read_money
+from scenarios.plan.contracts import contract_class
 from scenarios.tables.contract_bound import ContractBound, FigureKind
 from scenarios.tables.expect_spec import ExpectMetric
 from scenarios.values.units import parse_duration
@@ -81,10 +83,11 @@ def contract_limit_problems(
 def _annotated_kind(method: object) -> FigureKind | None:
     """The kind of value that a figure returns; None if its annotation doesn't tell."""
     try:
-        hint = get_type_hints(method).get("return")
+        hint = type_behind(get_type_hints(method).get("return"))
     except NameError, TypeError:
         return None
-    kinds = {_KINDS.get(each) for each in get_args(hint) or (hint,) if each is not NoneType}
+    members = map(type_behind, get_args(hint) or (hint,))
+    kinds = {_KINDS.get(each) for each in members if each is not NoneType}
     return kinds.pop() if len(kinds) == 1 else None
 
 

@@ -1,38 +1,31 @@
 """Loads the contracts of a scenario, and reads calls such as ``escrow.lock(amount="5 USD")``.
 
-A contract's annotations say how each setting and argument is read: ``Money`` as an amount of a
-verb, ``timedelta`` as a duration, and ``PartyId`` as a party's name. So a mistake is an error of
-the file, and the ledger gets only exact values.
+Settings and arguments are read by their annotations (``contract_values``). So a mistake is an error
+of the file, and the ledger gets only exact values.
 """
 
-import datetime
 import inspect
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from decimal import Decimal
-from types import NoneType, UnionType
-from typing import Any, Final, Union, get_args, get_origin
+from typing import Any, Final
 
 import msgspec
 
 from consensus.declaring.lookup import import_named, is_withheld
 from consensus.errors import ConfigurationError
-from nodes.ledger.contracts.contract import Contract, PartyId
-from nodes.ledger.contracts.money import Money
+from nodes.ledger.contracts.contract import Contract
 from nodes.ledger.contracts.program import (
     ContractProgram,
     arguments_type,
     marked_methods,
     setting_types,
 )
-from nodes.ledger.conventions.currencies import decimal_places_of
+from nodes.ledger.contracts.row_format import with_sorted_sets
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.settlement.contract_calls import MAX_ARGUMENTS_LENGTH, PROGRAMS, ContractCall
 from nodes.ledger.values.contract_records import DeployedContract
 from scenarios.errors import ScenarioError, quoted, typo_hint
-from scenarios.files.quantities.market_amounts import amounts_of, plain_amount
-from scenarios.values.money import resolve_amount, unknown_asset_hint
-from scenarios.values.units import parse_duration
+from scenarios.plan.contract_values import read_value
 from scenarios.verbs.call_text import parse_call
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import VerbError
@@ -99,7 +92,7 @@ def contract_class(code: str) -> type[Contract]:
         setting_types(kind)
         for method in marked_methods(kind, "call"):
             msgspec.json.Decoder(arguments_type(kind, method))
-    except (NameError, TypeError) as error:
+    except (NameError, TypeError, RecursionError) as error:
         raise VerbError("code", f"can't read the annotations of {code}: {error}") from None
     return kind
 
@@ -136,9 +129,7 @@ class CallReader:
         if kind := self._class(id_):
             typed = _typed_arguments(kind, id_, method, typed, names)
         # The arguments keep their order, so that outputs can show the call as it was written.
-        encode = msgspec.json.Encoder(order="deterministic", enc_hook=str).encode
-        encoded = {name: msgspec.Raw(encode(value)) for name, value in typed.items()}
-        arguments = msgspec.json.encode(encoded).decode()
+        arguments = msgspec.json.encode(with_sorted_sets(typed), enc_hook=str).decode()
         if len(arguments) > MAX_ARGUMENTS_LENGTH:
             problem = f"the arguments may have at most {MAX_ARGUMENTS_LENGTH:,} characters"
             raise VerbError("call", problem)
@@ -187,61 +178,7 @@ def _typed_values(
     typed = {}
     for name, value in stated.items():
         try:
-            typed[name] = _typed(value, types[name], names)
-        except (ValueError, msgspec.ValidationError) as error:
+            typed[name] = read_value(value, types[name], names)
+        except (ValueError, TypeError) as error:
             raise VerbError(name, str(error)) from None
     return typed
-
-
-def _typed(value: Any, hint: Any, names: Names) -> object:
-    """Convert one value as a user has written it. Raises ``ValueError`` or ``VerbError``."""
-    origin, inner = get_origin(hint), get_args(hint)
-    if origin in (Union, UnionType) and len(inner) == 2 and NoneType in inner:
-        other = inner[inner[0] is NoneType]
-        return None if value is None else _typed(value, other, names)
-    is_sequence = origin is list or (origin is tuple and inner[-1] is Ellipsis)
-    if is_sequence and isinstance(value, list | tuple):
-        return origin(_typed(item, inner[0], names) for item in value)
-    if reader := _READERS.get(hint):
-        return reader(value, names)
-    return msgspec.convert(value, hint)
-
-
-def read_money(value: object, names: Names) -> Money:
-    """Read an amount as a verb does. Raises ``ValueError`` or ``VerbError``."""
-    if not isinstance(value, str):
-        raise ValueError(f'expected an amount with its asset, like "5 USD", got {value!r}')
-    plain = plain_amount(amounts_of(names), value, "")
-    amount = resolve_amount(plain, names.tokens, names.units)
-    if amount.asset not in names.currencies and amount.asset not in names.series:
-        hint = unknown_asset_hint(amount.asset, [*names.currencies, *names.series])
-        raise ValueError(f"unknown currency or series {quoted(amount.asset)}{hint}")
-    places = decimal_places_of(names.units.get(amount.asset, amount.asset), names.tokens)
-    return Money(Decimal(amount.minor).scaleb(-places), amount.asset)
-
-
-def _decimal(value: object, _names: Names) -> Decimal:
-    # The shortest text of a float is what the user wrote.
-    with suppress(ArithmeticError):
-        if not isinstance(value, bool) and (number := Decimal(str(value))).is_finite():
-            return number
-    raise ValueError(f"expected a number, got {value!r}")
-
-
-def _duration(value: object, _names: Names) -> datetime.timedelta:
-    return datetime.timedelta(microseconds=parse_duration(value))
-
-
-def _party(value: object, names: Names) -> str:
-    party = names.id_of(str(value))
-    if (owner := names.owner(party, "")) != party:
-        raise ValueError(f"{quoted(party)} is an account; name its owner, {owner}")
-    return party
-
-
-_READERS: Final[dict[object, Callable[[object, Names], object]]] = {
-    Money: read_money,
-    Decimal: _decimal,
-    datetime.timedelta: _duration,
-    PartyId: _party,
-}

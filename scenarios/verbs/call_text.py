@@ -2,6 +2,7 @@
 
 import ast
 import datetime
+import re
 from collections.abc import Mapping
 from decimal import Decimal
 
@@ -35,9 +36,13 @@ def _literal(value: object) -> object:
     match value:
         case list() | tuple():
             return list(map(_literal, value))
+        case set() | frozenset():
+            return sorted(map(_literal, value), key=repr)
+        case dict():
+            return {_literal(key): _literal(item) for key, item in value.items()}
         case datetime.timedelta():
             return f"{value // datetime.timedelta(microseconds=1)}us"
-        case None | int() | float() | str() | dict():
+        case None | int() | float() | str():
             return value
         case object(amount=Decimal() as amount, asset=str(asset)):  # a contract's ``Money``
             # Beside a series, a number without a decimal point would count minor units.
@@ -46,9 +51,17 @@ def _literal(value: object) -> object:
 
 
 def _value(node: ast.expr, text: str) -> object:
-    if isinstance(node, ast.Name) and node.id in ("true", "false"):  # as in the rest of the file
-        return node.id == "true"
+    match node:
+        case ast.Name("true" | "false" as word):  # as in the rest of the file
+            return word == "true"
+        case ast.List(items) | ast.Tuple(items) | ast.Set(items):
+            return [_value(item, text) for item in items]
+        case ast.Dict(keys, items):
+            # ``**`` has None as its key, so that ``strict`` refuses it.
+            pairs = zip(filter(None, keys), items, strict=True)
+            return {_value(key, text): _value(item, text) for key, item in pairs}
     value = ast.literal_eval(node)
     if isinstance(value, float):  # A float may have lost digits of what was written.
-        return Decimal("".join((ast.get_source_segment(text, node) or "").split()))
+        written = ast.get_source_segment(text, node) or ""
+        return Decimal(re.sub(r"[\s()]", "", written))
     return value

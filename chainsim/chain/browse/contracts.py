@@ -22,7 +22,7 @@ from nodes.ledger.store import kinds
 from nodes.ledger.transactions import ContractCall
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.contract_records import DeployedContract
-from nodes.ledger.values.row_keys import key_of
+from nodes.ledger.values.row_keys import key_of, row_json
 
 
 def read_contract(deployed: DeployedContract, source: Source) -> values.Contract:
@@ -54,9 +54,10 @@ def _calls(id_: str, source: Source) -> Iterator[values.MethodCalls]:
 
 def _tables(state: LedgerState, id_: str) -> dict[str, list[values.ContractRow]]:
     tables = defaultdict(list)
-    for (_, contract, table, key), text in sorted(state.entries(kinds.CONTRACT_ROW).items()):
+    for (_, contract, table, key), entry in sorted(state.entries(kinds.CONTRACT_ROW).items()):
         if contract == id_:
-            tables[table].append(values.ContractRow(key_of(key), msgspec.json.decode(text)))
+            row = msgspec.json.decode(row_json(entry))
+            tables[table].append(values.ContractRow(key_of(key, entry), row))
     return dict(tables)
 
 

@@ -98,9 +98,9 @@ class Determinism:
         for program in self._programs.values():
             for role in ("invariant", "figure"):
                 for method in marked_methods(program.kind, role):
-                    answer = program.ask(state, method)
+                    answer = _answer(program, state, method)
                     with self._variables.as_at_first():
-                        is_same = program.ask(state, method) == answer
+                        is_same = _answer(program, state, method) == answer
                     if not is_same:
                         raise self._error(program, method, f"the {role} {program.id}.{method}")
 
@@ -172,6 +172,16 @@ class Determinism:
             f"The contract {program.code} is not deterministic: {subject} gave another result "
             f"when it ran again. {remedy}.\n  {program.place_of(method)}"
         )
+
+
+def _answer(program: ContractProgram, state: TxContext, method: str) -> object:
+    """An invariant's or a figure's value, or the type of its error, which is not judged here."""
+    try:
+        return program.ask(state, method)
+    except EndlessLoop:
+        raise
+    except Exception as error:  # The user's code may raise anything.
+        return type(error)
 
 
 def _has_results(header: Header, other: Header | BlockOutcome) -> bool:

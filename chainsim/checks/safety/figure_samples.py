@@ -3,6 +3,9 @@
 Time is cut into *slots*, and a figure is sampled after the last block of each. When there are too
 many samples, the slots double. So a run of any length costs a figure about 500 calls at most, and a
 run that ends early still has a detailed history.
+
+A figure may fail before the last block, as an average does while its table is empty. It then has
+no value in that sample.
 """
 
 import datetime
@@ -13,6 +16,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.checks.contract_figure import ContractFigure
+from chainsim.support.guard import EndlessLoop
 from nodes.ledger.context import TxContext
 from nodes.ledger.contracts.debts import MICROSECOND
 from nodes.ledger.contracts.money import Money, unit_of
@@ -46,34 +50,45 @@ class FigureSamples:
     def before_block(self, at_us: int) -> None:
         """Call this before the ledger executes a block at ``at_us``."""
         if at_us // self._slot_us > self._block_us // self._slot_us:
-            self._samples.append(self._sample())
+            self._samples.append(self._sample(is_final=False))
         self._block_us = at_us
         while len(self._samples) > MAX_SAMPLES:
             self._slot_us *= 2
             last_of_slots = {sample[0] // self._slot_us: sample for sample in self._samples}
             self._samples = list(last_of_slots.values())
 
-    def figures(self) -> dict[str, ContractFigure]:
-        """Each figure with its present value and its history. Reading them changes nothing."""
-        samples = [*self._samples, self._sample()]
+    def figures(self, *, is_final: bool = True) -> dict[str, ContractFigure]:
+        """Each figure with its present value and its history. If the present state ``is_final``,
+        a figure that fails on it ends the run."""
+        samples = [*self._samples, self._sample(is_final=is_final)]
         figures = {}
         for name, last in samples[-1][1].items():
             history = _changes(name, samples)
             figures[name] = replace(self._units.get(name, last), value=last.value, history=history)
         return figures
 
-    def _sample(self) -> Sample:
+    def _sample(self, *, is_final: bool) -> Sample:
         figures = {}
         for id_, program in self._programs.items():
             for method, mark in marked_methods(program.kind, "figure").items():
-                name, ctx = f"{id_}.{method}", self._state()
-                value = program.ask(ctx, method)
                 try:
-                    figures[name] = _typed(value, mark.unit, ctx)
-                    self._require_same_unit(name, figures[name])
-                except ValueError as error:
-                    raise program.wrong_result(method, value, str(error)) from None
+                    figure = self._measure(program, method, mark.unit)
+                except Exception as error:  # The user's code may raise anything.
+                    if is_final or isinstance(error, EndlessLoop):
+                        raise
+                    figure = ContractFigure(unit=mark.unit)
+                figures[f"{id_}.{method}"] = figure
         return self._block_us, figures
+
+    def _measure(self, program: ContractProgram, method: str, unit: str) -> ContractFigure:
+        ctx = self._state()
+        value = program.ask(ctx, method)
+        try:
+            figure = _typed(value, unit, ctx)
+            self._require_same_unit(f"{program.id}.{method}", figure)
+        except ValueError as error:
+            raise program.wrong_result(method, value, str(error)) from None
+        return figure
 
     def _require_same_unit(self, name: str, figure: ContractFigure) -> None:
         # None and a plain 0, such as the sum of no amounts, fit every unit.

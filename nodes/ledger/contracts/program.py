@@ -14,7 +14,8 @@ from nodes.ledger.contracts.clocks import forbid_clocks
 from nodes.ledger.contracts.contract import MARK, Contract, Mark
 from nodes.ledger.contracts.holds import Hold
 from nodes.ledger.contracts.money import money_of
-from nodes.ledger.contracts.tables import Table
+from nodes.ledger.contracts.row_format import ENCODING_ERRORS, with_sorted_sets
+from nodes.ledger.contracts.tables import Rows, Table
 from nodes.ledger.settlement.contract_calls import ContractCall
 from nodes.ledger.values.codes import E_TERMS, Refused
 from nodes.ledger.values.contract_records import RESULT, EndedHold
@@ -35,9 +36,9 @@ def marked_methods(kind: type[Contract], role: str) -> dict[str, Mark]:
 
 @_cached
 def setting_types(kind: type[Contract]) -> dict[str, Any]:
-    """The type of each setting of a contract."""
+    """The type of each setting of a contract. A bare ``Final`` has the type of its default."""
     return {
-        name: hint
+        name: type(getattr(kind, name)) if hint is Final and hasattr(kind, name) else hint
         for name, hint in get_type_hints(kind).items()
         if name not in get_type_hints(Contract)
         and not name.startswith("_")
@@ -96,19 +97,27 @@ class ContractProgram:
     def execute(self, ctx: TxContext, body: ContractCall) -> None:
         """Run a call, and note its result in the receipt."""
         arguments = self.arguments(body)
-        method = getattr(self.instance(ctx, body), body.method)
-        if (result := call_users_code(lambda: method(**arguments))) is None:
+        contract = self.instance(ctx, body)
+        method = getattr(contract, body.method)
+        result = call_users_code(lambda: method(**arguments))
+        self._require_changes_stored(contract, body.method)
+        if result is None:
             return
         try:
-            ctx.note(RESULT, msgspec.json.encode(result, order="deterministic").decode())
-        except TypeError, ValueError, OverflowError, RecursionError:
+            if ctx.rules.exact_rows:
+                ctx.note(RESULT, msgspec.json.encode(with_sorted_sets(result)).decode())
+            else:
+                ctx.note(RESULT, msgspec.json.encode(result, order="deterministic").decode())
+        except ENCODING_ERRORS:
             raise self.wrong_result(body.method, result, "expected what a row can hold") from None
 
     def tell_of(self, ctx: TxContext, ended: EndedHold) -> None:
         """Tell the contract that the transaction in ``ctx`` has ended one of its holds."""
         hold = Hold(ended.hold, ctx.owner_of(ended.account).id, ended.account, ended.asset)
         amount = money_of(ctx, ended.amount, ended.asset)
-        self._outside_a_call(self.instance(ctx).on_hold_ended, hold, amount)
+        contract = self.instance(ctx)
+        self._outside_a_call(contract.on_hold_ended, hold, amount)
+        self._require_changes_stored(contract, "on_hold_ended")
 
     def ask(self, ctx: TxContext, method: str) -> object:
         """The value of an invariant or a figure on the state of ``ctx``."""
@@ -124,9 +133,19 @@ class ContractProgram:
 
     def wrong_result(self, method: str, result: object, problem: str) -> ReturnedValue:
         """The error for a method that has returned an unusable value."""
+        return self._bug(method, f"returned {result!r:.80}; {problem}")
+
+    def _require_changes_stored(self, contract: Contract, method: str) -> None:
+        """Raises if a method has changed a list or dict in a row, which would otherwise be lost."""
+        for rows in vars(contract).values():
+            if isinstance(rows, Rows) and (part := rows.unstored_change()):
+                remedy = "store the row again after the change, or change a copy"
+                raise self._bug(method, f"changed {part} without storing it; {remedy}")
+
+    def _bug(self, method: str, deed: str) -> ReturnedValue:
+        place = self.place_of(method)
         return ReturnedValue(
-            f"The contract {self.code} has a bug: {self.id}.{method} returned {result!r:.80}; "
-            f"{problem}\n  {self.place_of(method)}"
+            f"The contract {self.code} has a bug: {self.id}.{method} {deed}\n  {place}"
         )
 
     def _outside_a_call(self, method: Callable[..., object], *arguments: object) -> object:

@@ -6,7 +6,7 @@ import secrets
 import time
 from itertools import cycle
 
-from chainsim.contracts import Contract, Money, Table, call, figure, invariant
+from chainsim.contracts import Contract, Hold, Money, Table, call, figure, invariant
 from chainsim.examples.contracts.transfer_fee import TransferFee
 from tests.simulation.settlements.loans import called, market
 
@@ -20,6 +20,7 @@ class Tally(Contract):
     bug: str = ""
 
     rows = Table(int)
+    holds = Table(Hold)
     calls = 0
 
     @call
@@ -32,7 +33,7 @@ class Tally(Contract):
 
     @call
     def lock(self, amount: Money) -> None:
-        self.reserve(amount)
+        self.holds[0] = self.reserve(amount)
 
     def spoilt(self, n):
         match self.bug:

@@ -8,14 +8,14 @@ import chainsim
 from chainsim.checks.contract_figure import ContractFigure
 from chainsim.checks.safety.figure_samples import MAX_SAMPLES, FigureSamples
 from chainsim.cli.write_and_run.variation_table import brief_tables
-from chainsim.contracts import Contract, figure
+from chainsim.contracts import Contract, Money, call, figure
 from chainsim.report.wording.summary import rows
 from chainsim.results.judging.named_checks import unmet_limits
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import cluster
 from nodes.ledger.contracts.program import ContractProgram
 from scenarios.errors import ScenarioErrors
-from tests.simulation.contracts.till import till
+from tests.simulation.contracts.till import Till, till
 
 AMOUNTS = ("1m USD BILL", "2m USD BILL")
 
@@ -92,6 +92,30 @@ def test_the_sum_of_no_amounts_is_zero_in_any_asset():
 def test_a_figure_of_another_type_is_a_bug_of_its_author():
     with pytest.raises(Exception, match=r"till.count returned 0\.5"):
         chainsim.run(till(), {"contracts.till.is_broken": True})
+
+
+class MeanTill(Till):
+    @call
+    def note(self, amount: Money) -> None:
+        NOTED.append(amount)  # A changed variable makes the check ask each figure again.
+        super().note(amount)
+
+    @figure
+    def mean_of_later_notes(self) -> Money:
+        return sum(list(self.notes)[1:]) / (len(self.notes) - 1) if self.notes else self.notes[0]
+
+
+NOTED = []
+
+
+def test_a_figure_that_fails_before_the_last_block_has_no_value_then():
+    code = {"contracts.till.code": f"{__name__}:MeanTill"}
+    figures = chainsim.run(till("1 USD", "3 USD"), code).summary.contract_figures
+    mean = figures["till.mean_of_later_notes"]
+    assert [(at_us // 10**6, value) for at_us, value in mean.history] == [(0, None), (2, 3)]
+    assert (mean.value, mean.unit) == (3, "USD")
+    with pytest.raises(ZeroDivisionError):
+        chainsim.run(till("1 USD"), code)
 
 
 def test_varied_runs_have_a_column_for_each_figure():

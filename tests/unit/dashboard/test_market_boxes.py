@@ -216,7 +216,7 @@ class Endless(Failing):
 @pytest.mark.parametrize(
     ("kind", "problem"),
     [
-        ("Failing", "A figure can't be read: ZeroDivisionError: division by zero"),
+        ("Failing", "c.ratio -"),
         ("Endless", "A figure takes more than 0.05 s, so none is shown until the end."),
     ],
 )

@@ -1,17 +1,17 @@
 """Reads the figures of a running chain's contracts, for the dashboard's market view.
 
 A *figure* is the value of a contract's ``@figure`` method, and so comes from the user's code. The
-run samples it at times of its own, and ends if that fails. A frame asks for the present value in
-addition, which must neither end the run nor hold up the screen.
+run samples it at times of its own. A frame asks for the present value in addition, which
+must neither end the run nor hold up the screen.
 """
 
 from collections.abc import Mapping
+from functools import partial
 from typing import Final, NamedTuple
 
 from chainsim.checks.contract_figure import ContractFigure
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.support.guard import EndlessLoop, Guard
-from chainsim.support.text.foreign import sanitise_line
 from nodes.ledger.genesis import Genesis
 
 MAX_READING_S: Final = 0.5
@@ -59,15 +59,11 @@ class ContractReader:
 
     def _read(self, run: LiveRun, until_us: int) -> ContractReading:
         suite = run.simulation.suite
-        suite.catch_up()  # This is the run's own work, so its errors must not be caught below.
+        suite.catch_up()  # This is the run's own work, so it has no limit of time.
+        read = partial(suite.contract_figures, is_final=False)
         try:
-            figures = Guard(max_s=MAX_READING_S).call(suite.contract_figures)
+            return ContractReading(Guard(max_s=MAX_READING_S).call(read), "", until_us)
         except EndlessLoop:
             self._is_too_slow = True
             problem = f"A figure takes more than {MAX_READING_S} s, so none is shown until the end."
-        except Exception as error:  # The user's code may raise anything.
-            text = str(error).partition("\n")[0]
-            problem = sanitise_line(f"A figure can't be read: {type(error).__name__}: {text}")
-        else:
-            return ContractReading(figures, "", until_us)
-        return ContractReading({}, problem)
+            return ContractReading({}, problem)

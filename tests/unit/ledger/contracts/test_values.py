@@ -1,5 +1,6 @@
 """The values with which a contract computes: ``Money``, and the keys of its rows."""
 
+from datetime import UTC, date, datetime
 from decimal import Decimal
 
 import pytest
@@ -24,7 +25,12 @@ KEYS = st.tuples(TEXTS, NUMBERS) | st.tuples(TEXTS, NUMBERS, TEXTS)
 @example([("a", 1), ("a\x00", 0), ("a\x01", 0), ("a\x02", 0), ("a\x03", 0)])
 @example([("", LARGEST), ("", LARGEST.copy_negate()), ("", -1), ("", 9), ("", 10), ("", 9, "")])
 def test_keys_sort_as_their_texts_do_and_can_be_read_back(keys):
-    assert [key_of(text) for text in sorted(map(key_text, keys))] == sorted(keys)
+    assert [key_of(text, "0") for text in sorted(map(key_text, keys))] == sorted(keys)
+
+
+def test_dates_sort_as_their_texts_do():
+    days = [date(999, 12, 31), date(2026, 2, 1), date(2026, 10, 1)]
+    assert [key_of(text, "0") for text in sorted(map(key_text, days))] == days
 
 
 def test_equal_numbers_are_one_key():
@@ -40,7 +46,7 @@ def test_a_number_out_of_range_is_no_key(key):
         key_text(key)
 
 
-@pytest.mark.parametrize("key", [0.5, None, ((1, 2), 3), [1], ()])
+@pytest.mark.parametrize("key", [0.5, None, ((1, 2), 3), [1], (), datetime(2026, 1, 5, tzinfo=UTC)])
 def test_a_value_of_another_type_is_no_key(key):
     with pytest.raises(TypeError, match="a key is"):
         key_text(key)
