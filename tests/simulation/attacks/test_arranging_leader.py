@@ -91,6 +91,12 @@ def test_sandwich_moves_the_price_difference_from_the_fund_to_the_leader(protoco
     assert run(f"consensus.protocol={protocol}").changes.gains == SANDWICHED
 
 
+def test_the_leaders_trades_are_settlements_and_hold_nothing_up():
+    result = run()
+    assert result.money.count("on_time") == 6  # It buys five lots, and sells them at once.
+    assert result.metrics["value_held_up"] == 0
+
+
 def test_on_propose_combines_with_on_send_and_the_summary_names_both_parties():
     result = run(attack="SandwichWithoutReplies")
     assert gains_phrase(result.changes) == (

@@ -78,7 +78,8 @@ Outcome = Literal["unpaid", "failed", "unsold", "late", "open", "on-time", "unpl
   that is forgiven, or a step with the ``expect_code`` of a refusal. A bid that missed its auction
   is void too, because the unsold bonds count instead. So is a draw of ``trades`` that a limit on
   holders refuses, or that then lacks its proceeds.
-- ``unplanned``: An attacking client made this payment, so it moved money without being due.
+- ``unplanned``: An attacking client made this payment, so it moved money without being due. Its
+  trades through a contract count like any others.
 """
 
 OUTCOMES: Final[tuple[Outcome, ...]] = get_args(Outcome)

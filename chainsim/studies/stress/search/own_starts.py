@@ -18,6 +18,7 @@ from fractions import Fraction
 from math import ceil
 from typing import Final, NamedTuple
 
+from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.money.valuation import Valuation
 from chainsim.studies.stress.outages.key_times import closes
 from chainsim.studies.stress.outages.ranges import open_periods
@@ -63,9 +64,12 @@ class Start(NamedTuple):
     """False if any of the instructions is a bid, a trade or otherwise more than a payment."""
 
 
-def instructions_of(plan: Iterable[Submission], valuation: Valuation) -> list[Instruction]:
+def instructions_of(
+    plan: Iterable[Submission], undisturbed: SettlementTable, valuation: Valuation
+) -> list[Instruction]:
     """Summarise each planned transaction. Each step of a trade (delivery versus payment, ``Dvp``)
-    gets the price and the deadline of the trade's proposal."""
+    gets the price and the deadline of the trade's proposal. A call of a contract states no amount,
+    so each settlement that it makes in the ``undisturbed`` run adds an instruction."""
     trades: dict[str, tx.DvpPropose] = {}
     instructions = []
     for step in plan:
@@ -89,7 +93,19 @@ def instructions_of(plan: Iterable[Submission], valuation: Valuation) -> list[In
         instructions.append(
             Instruction(step.party, step.at_us, unit, value, deadline_us, is_payment)
         )
+    if undisturbed.steps:
+        instructions.extend(_settlements_of_calls(undisturbed, valuation))
     return instructions
+
+
+def _settlements_of_calls(table: SettlementTable, valuation: Valuation) -> Iterator[Instruction]:
+    for row in table.rows:
+        call = row.plan.settling_request(table.steps)
+        if row.is_of_contract and row.settled_us is not None and call and call.plan:
+            minor = sum(row.value(account) or 0 for account in row.amounts)
+            unit, value = valuation.unit_of(row.asset), round(valuation.worth(minor, row.asset))
+            deadline_us = row.due.at_us if row.due.deadline == "stated" else None
+            yield Instruction(call.plan.party, call.plan.at_us, unit, value, deadline_us)
 
 
 class Timing:

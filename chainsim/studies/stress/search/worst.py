@@ -230,7 +230,7 @@ class _Search:
         valuation = Valuation(setup.scenario, setup.genesis)
         self._ranked: Final = ranked
         self._timing: Final = Timing(setup.scenario, latest_us)
-        self._instructions: Final = instructions_of(setup.plan, valuation)
+        self._instructions: Final = instructions_of(setup.plan, screening.baseline.table, valuation)
         self._orders: Final = screening.races.due
         rule = HoldUpRule(setup.scenario.calendar, screening.baseline.table.normal_wait.longest_us)
         self._sketch: Final = Sketch(

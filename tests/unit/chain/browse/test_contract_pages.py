@@ -18,6 +18,7 @@ STEPS = (
     called(6, "ash", "fee.send(amount='50 USD', to='elm')"),
     called(7, "ash", "loans.promise(name='a b', to='elm', amount='100 USD', by='10h')"),
     called(8, "fir", "book.sell(face='300 USD BOND', price=102)"),
+    called(8, "elm", "fee.send(amount='1m USD', to='ash')", expect_code="E_FREE_BAL"),
     {"at": "9s", "seize": "9,800 USD BOND", "from": "fir", "to": "elm"},
 )
 
@@ -71,6 +72,13 @@ def test_a_contracts_page_has_its_rows_holds_and_debts(run):
     [debt] = loans.debts
     assert (debt.debtor, debt.creditor, debt.amount.major) == ("ash", "elm", Decimal(100))
     assert "{" not in f"{book!r}{loans!r}"
+
+
+def test_a_contracts_page_counts_the_accepted_and_refused_calls_of_each_method(run):
+    calls = (*run.chain.contract("book").calls, *run.chain.contract("fee").calls)
+    assert [(each.method, each.accepted, each.refused) for each in calls] == [
+        ("buy", 1, {}), ("sell", 4, {}), ("send", 1, {"E_FREE_BAL": 1}),
+    ]  # fmt: skip
 
 
 @pytest.mark.parametrize(
