@@ -10,7 +10,13 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from chainsim.api.chains import read_genesis, stored_summary, validator_chain, verify_folder
+from chainsim.api.chains import (
+    code_doubts,
+    read_genesis,
+    stored_summary,
+    validator_chain,
+    verify_folder,
+)
 from chainsim.chain.browse.reader import Chain
 from chainsim.chain.browse.source import Source
 from chainsim.chain.verdict import Verification
@@ -26,7 +32,9 @@ class RunChain(Chain):
     def __init__(self, folder: Path, summary: RunSummary | None, owner: object = None) -> None:
         name = summary.scenario if summary else folder.name
         genesis = partial(_earlier_genesis, folder)
-        super().__init__(Source(folder / run_folder.CHAIN, name, genesis, summary), owner)
+        doubts = partial(code_doubts, summary)
+        source = Source(folder / run_folder.CHAIN, name, genesis, summary, code_doubts=doubts)
+        super().__init__(source, owner)
         self._folder: Final = folder
 
     def verify(self) -> Verification:

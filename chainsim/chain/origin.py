@@ -5,7 +5,7 @@ messages; an *opaque* protocol is one whose messages chainsim can't read.
 """
 
 import zlib
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
 import msgspec
@@ -43,6 +43,8 @@ class Origin(msgspec.Struct, frozen=True, kw_only=True):
     verify."""
     later_release: str = ""
     """A hint to append to errors if a later release seems to have written the genesis."""
+    code_doubts: Callable[[Genesis], str] | None = None
+    """Says which of the loaded contracts may differ from the code that made the chain, if any."""
 
     def verifier(self) -> Verifier:
         if self.signatures == FastScheme.name:

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from typing import Final
 
 from chainsim.chain.browse.source import Source
-from chainsim.chain.state import NoCode, NoState, state_after
+from chainsim.chain.state import NoCode, NoState, OtherCode, state_after
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.foreign import sanitise_line
 from scenarios.values.units import UnitError, is_bare_clock, parse_duration, parse_moment
@@ -31,7 +31,7 @@ def source_as_of(source: Source, when: When) -> Source:
     try:
         height = _height_at(source, text)
         return source.ending_with(state_after(source.database, source.origin, height))
-    except (UnitError, NoCode) as error:
+    except (UnitError, NoCode, OtherCode) as error:
         problem = str(error)
     except NoState as reason:
         remedy = "Run its scenario.toml again"

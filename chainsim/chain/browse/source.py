@@ -92,16 +92,18 @@ class Source:
         damage: Sequence[str] = (),
         present: Present | None = None,
         as_of: LedgerState | None = None,
+        code_doubts: Callable[[Genesis], str] | None = None,
     ) -> None:
         """``path`` is the database. ``old_genesis`` supplies the genesis if the database has none.
 
         For a deployment, ``began_us`` is the block time 0 in microseconds since 1970, and
         ``damage`` describes the validator's damaged files. ``present`` is given for a simulation
         that is still running. ``as_of`` is the ledger's state after some block, and makes the chain
-        end there.
+        end there. ``code_doubts`` is as in an ``Origin``.
         """
         self.as_of: Final = as_of
         self._damage: Final = damage
+        self._code_doubts: Final = code_doubts
         self.name: Final = name
         self.summary: Final = summary
         self.present: Final = present
@@ -119,7 +121,7 @@ class Source:
     def ending_with(self, state: LedgerState) -> Source:
         """The same chain without the blocks that came after the ledger had this state."""
         run = self.summary, self._began_us, self._damage, self.present
-        return Source(self._path, self.name, self._old_genesis, *run, as_of=state)
+        return Source(self._path, self.name, self._old_genesis, *run, state, self._code_doubts)
 
     @contextmanager
     def reading(self) -> Iterator[None]:
@@ -143,7 +145,8 @@ class Source:
     @cached_property
     def origin(self) -> Origin | None:
         """The stored genesis, protocol and signature scheme; None for an earlier release."""
-        return read_origin(self.database)
+        origin = read_origin(self.database)
+        return origin and msgspec.structs.replace(origin, code_doubts=self._code_doubts)
 
     @cached_property
     def genesis(self) -> Genesis:

@@ -174,10 +174,7 @@ def load_trusted_contracts(folder: Path) -> None:
     from chainsim.api import stored_contracts
 
     loaded = stored_contracts.load_trusted_contracts(folder)
-    own_protocol.LOADED.set({code.name: code.kind for code in loaded})
-    for code in loaded:
-        if code.state == "changed":
-            _warn_once(f"warning: {code}, so its blocks may give other results")
+    own_protocol.LOADED.set(dict.fromkeys(loaded, "contract"))
 
 
 def _adopt_hash_seed(file: Path, *, replaces_fixed: bool) -> None:

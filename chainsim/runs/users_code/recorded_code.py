@@ -4,7 +4,7 @@ A run stores a *fingerprint* (hash) of each such class. A replay compares them, 
 would explain a different outcome.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final, Literal, NamedTuple
 
 from chainsim.support.exit_codes import Refused
@@ -37,8 +37,12 @@ class ComparedCode(NamedTuple):
 
 def code_fingerprints(scenario: Scenario) -> dict[str, str]:
     """The digest of each of the user's classes in a scenario; empty if it can't be imported."""
+    return _fingerprints(users_code(scenario))
+
+
+def _fingerprints(names: Iterable[str]) -> dict[str, str]:
     digests = {}
-    for name in users_code(scenario):
+    for name in names:
         if command_of(name) is None:
             try:
                 digests[name] = running_digest(name)
@@ -49,10 +53,16 @@ def code_fingerprints(scenario: Scenario) -> dict[str, str]:
 
 def compare_code(scenario: Scenario, recorded: Mapping[str, str]) -> tuple[ComparedCode, ...]:
     """Import the user's classes, and compare them with the ``recorded`` fingerprints."""
-    kinds = users_code(scenario)
+    return compare_classes(users_code(scenario), recorded)
+
+
+def compare_classes(
+    kinds: Mapping[str, str], recorded: Mapping[str, str]
+) -> tuple[ComparedCode, ...]:
+    """Like ``compare_code``, for the classes whose kinds are given by their names."""
     return tuple(
         ComparedCode(name, kinds[name], code_state(recorded.get(name), digest))
-        for name, digest in code_fingerprints(scenario).items()
+        for name, digest in _fingerprints(kinds).items()
     )
 
 

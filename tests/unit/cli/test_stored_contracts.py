@@ -80,10 +80,12 @@ def test_executing_blocks_needs_the_name_of_each_contract(chainsim, command):
     assert chainsim(*command.split(), "--exec", BOTH).returncode == 0
 
 
-def test_an_edited_contract_is_named_as_the_cause_of_other_results(chainsim):
-    Path(f"{MODULE}.py").write_text(CODE.replace("= n", "= n + 100"))
-    done = chainsim("verify", "@last", "--exec", BOTH, COLUMNS="300")
-    assert (done.returncode, "has changed since the run" in done.stderr) == (1, True)
+@pytest.mark.parametrize(("edit", "code"), [("n + 100", 2), ("n // 0", 2), ("n  # a remark", 0)])
+def test_an_edited_contract_gives_the_stored_results_or_is_named_as_the_cause(chainsim, edit, code):
+    Path(f"{MODULE}.py").write_text(CODE.replace("= n", f"= {edit}"))
+    for command in ("verify @last", "show @last a --at 3s"):
+        done = chainsim(*command.split(), "--exec", BOTH, COLUMNS="300")
+        assert (done.returncode, "has changed since the run" in done.stderr) == (code, bool(code))
 
 
 def test_a_run_with_contracts_is_not_recovered_onto_real_nodes(chainsim):
