@@ -5,6 +5,7 @@ It keeps all orders in one list, and searches that list at each step. Quantities
 """
 
 from collections import Counter
+from copy import deepcopy
 from dataclasses import dataclass
 
 PAISA_PER_TICK = 10
@@ -59,20 +60,20 @@ class NaiveExchange:
         return False
 
     def clear(self) -> None:
-        """Lines up the single lots of both sides, and takes the price from the last pair that
-        crosses."""
-        demand, supply = (
-            [ticket.price for ticket in self._queue(buys=buys) for _ in range(ticket.lots)]
-            for buys in (True, False)
-        )
-        crossing = [bid + ask for bid, ask in zip(demand, supply, strict=False) if bid >= ask]
-        if not crossing:
-            return
-        twice_the_price = crossing[-1]
+        """Clears a copy of the exchange first, and takes the price from its last trade."""
+        self._meet_all(deepcopy(self)._meet_all(0))
+
+    def _meet_all(self, twice_the_price: int) -> int:
+        """Meets all orders that cross. Returns the sum of the limits of the last two that trade."""
+        limits = 0
         for bid in self._queue(buys=True):
             for ask in self._queue(buys=False):
-                if bid in self.tickets and 2 * ask.price <= twice_the_price <= 2 * bid.price:
+                if bid in self.tickets and ask.price <= bid.price:
+                    volume = self.volume
                     self._meet(bid, ask, twice_the_price)
+                    if self.volume > volume:
+                        limits = bid.price + ask.price
+        return limits
 
     def _queue(self, *, buys: bool) -> list[Ticket]:
         side = [ticket for ticket in self.tickets if ticket.buys == buys]

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 from decimal import Decimal
-from itertools import count
 from typing import Any
 
 TRADERS = ("bank-a", "bank-b", "gulf-fund", "asia-fund")
@@ -10,10 +9,10 @@ TRADERS = ("bank-a", "bank-b", "gulf-fund", "asia-fund")
 
 def random_orders(random: Any) -> Iterator[tuple[str, str]]:
     """Orders around par. Now and then a trader cancels its latest, which may have traded."""
-    for number in count(1):  # The ledger numbers the holds, and so the orders, from 1.
+    while True:
         trader, side = random.choice(TRADERS), random.choice(["buy", "sell"])
         face = 100_000 * random.randint(1, 20)
         price = Decimal(random.randint(9_950, 10_050)) / 100
         yield trader, f"book.{side}(face='{face} USD BOND', price={price})"
         if random.random() < 0.2:
-            yield trader, f"book.cancel(number={number})"
+            yield trader, "book.cancel()"

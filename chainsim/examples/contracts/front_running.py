@@ -29,8 +29,12 @@ class Sandwich(Attack):
         if order.name != "book.buy" or order.sender == self.id:
             return None
         face, limit = order.arguments["face"], order.arguments["price"]
-        offers = [ask.face for ask in self.contract("book").asks if ask.price <= limit]
-        offered: Money = sum(offers, face * 0)
+        book = self.contract("book")
+        if face.asset != book.lot.asset:  # The book has not yet refused a wrong order.
+            return None
+        # The exchange can't buy its own offers.
+        offers = [ask for ask in book.asks if ask.price <= limit and ask.hold.owner != self.id]
+        offered: Money = sum((ask.face for ask in offers), face * 0)
         return {"face": offered, "price": limit} if offered and offered <= face else None
 
 
@@ -42,6 +46,9 @@ class Postpone(Sandwich):
         self.terms: dict[str, Any] = {}
 
     def on_propose(self, pending: list[Pending]) -> Iterator[Pending]:
+        if self.contract("book").operator is None:  # No batch would ever release the bid.
+            yield from super().on_propose(pending)
+            return
         # A bid that is left out is pending again for the next block.
         for order in [order for order in pending if order != self.victim]:
             if self.victim is None and (terms := self.terms_against(order)):

@@ -2,12 +2,29 @@
 
 During the loan the lender owns the bonds, but the contract keeps them reserved, so that they can
 come back. After the deadline, the lender may keep them in place of the repayment.
+
+Two things can go wrong through no fault of the borrower, and neither costs it the bonds. The ledger
+may block the repayment, as in a halt: then the borrower's cash waits. Or an authority's order or a
+redemption may end the lender's hold: then the lender owes the bonds, or their proceeds.
 """
 
 from dataclasses import dataclass, replace
 from datetime import timedelta
 
-from chainsim.contracts import Contract, Debt, Hold, Money, PartyId, Table, call, figure, invariant
+from chainsim.contracts import (
+    Blocked,
+    Contract,
+    Debt,
+    Hold,
+    Money,
+    PartyId,
+    Table,
+    call,
+    figure,
+    invariant,
+)
+
+LONGEST_TERM = timedelta(days=36_500)
 
 
 @dataclass(frozen=True)
@@ -21,14 +38,19 @@ class Deal:
     repayment: Money
     term: timedelta
     collateral: Hold  # the borrower's bonds until the loan, and then the lender's
+    cash: Hold  # the borrower's repayment, which is empty until it repays
     debt: Debt | None = None
     due: timedelta = timedelta()
+    claim: Debt | None = None  # the bonds that the lender owes after its hold has ended
+    proceeds: Money | None = None  # what the borrower would accept in their place
 
 
 class Repo(Contract):
     """Keeps the repos of any number of parties, each under a name that its borrower chooses."""
 
+    borrowers = Table(str)  # by the name of each offer that was ever made
     deals = Table(Deal)
+    ended = Table(Deal)
     defaulted = Table(Deal)
 
     @call
@@ -36,16 +58,29 @@ class Repo(Contract):
         self, name: str, to: PartyId, bonds: Money, loan: Money, repay: Money, term: timedelta
     ) -> None:
         """The borrower offers its bonds to a lender."""
-        self.require(name not in self.deals, "the name is in use")
+        # The lender accepts by name, so a name must never stand for other terms.
+        self.require(name not in self.borrowers, "the name was used before")
         self.require(to != self.sender, "borrow from another party")
         self.require(loan.asset == repay.asset != bonds.asset, "repay the currency of the loan")
-        self.deals[name] = Deal(self.sender, to, bonds, loan, repay, term, self.reserve(bonds))
+        self.require(timedelta() < term <= LONGEST_TERM, "the term is out of range")
+        for amount in (bonds, loan, repay):
+            is_movable = amount.amount > 0 and self.rounded(amount) == amount
+            self.require(is_movable, f"the ledger can't move {amount}")
+        collateral = self.reserve(bonds)
+        cash = Hold(0, self.sender, collateral.account, repay.asset)  # an empty hold
+        self.deals[name] = Deal(self.sender, to, bonds, loan, repay, term, collateral, cash)
+        self.borrowers[name] = self.sender
 
     @call
     def withdraw(self, name: str) -> None:
+        """The borrower takes back its offer, or a repayment that waits."""
         deal = self.find(name)
-        self.require(deal.borrower == self.sender and not deal.debt, "you have no such offer")
-        self.close(name)
+        self.require(deal.borrower == self.sender, "you have no such offer")
+        if deal.debt:
+            self.require(self.left(deal.cash), "a loan can't be withdrawn")
+            self.release(deal.cash)
+        else:
+            self.close(name, deal)
 
     @call
     def lend(self, name: str) -> None:
@@ -58,44 +93,88 @@ class Repo(Contract):
         self.deals[name] = replace(deal, collateral=self.reserve(deal.bonds), debt=debt, due=due)
 
     @call
-    def repay(self, name: str) -> None:
-        """The borrower buys its bonds back. It may do so late, until the lender closes out."""
+    def repay(self, name: str) -> str:
+        """The borrower buys its bonds back. It may do so late, until the lender closes out. If the
+        trade is blocked, the cash waits for the next ``repay`` or ``close_out``."""
         deal = self.find(name)
         self.require(deal.borrower == self.sender and deal.debt, "you have no such loan")
-        cash = self.reserve(deal.repayment)
-        self.trade(deal.collateral, deal.bonds, cash, deal.repayment, settles=deal.debt)
-        self.close(name)
+        self.release(deal.cash)
+        deal = self.deals[name] = replace(deal, cash=self.reserve(deal.repayment))
+        try:
+            self.buy_back(deal)
+        except Blocked:
+            return "waiting"
+        self.close(name, deal)
+        return "repaid"
 
     @call
     def close_out(self, name: str) -> None:
-        """The lender keeps the bonds of an overdue loan."""
+        """The lender takes a repayment that waits, or else keeps the bonds of an overdue loan."""
         deal = self.find(name)
-        is_overdue = deal.debt and self.now > deal.due
-        self.require(deal.lender == self.sender and is_overdue, "you have no overdue loan")
+        self.require(deal.lender == self.sender and deal.debt, "you have no such loan")
         assert deal.debt
-        self.write_off(deal.debt)
-        self.defaulted[name, deal.debt.number] = deal
-        self.close(name)
+        self.require(self.now > deal.due or self.left(deal.cash), "the loan is not overdue")
+        if deal.claim:
+            deal = replace(deal, collateral=self.reserve(deal.bonds))
+        # Try the repayment even without cash, because the ledger names any other obstacle first.
+        try:
+            self.buy_back(deal)
+        except Blocked as blocked:
+            if self.left(deal.cash) or (blocked.code, blocked.party) != ("E_FUNDS", deal.borrower):
+                raise
+            self.write_off(deal.debt)
+            self.defaulted[name] = deal
+        self.close(name, deal)
+
+    @call
+    def ask_proceeds(self, name: str, proceeds: Money) -> None:
+        """The borrower says what it would accept for bonds that are gone, as after a redemption."""
+        deal = self.find(name)
+        self.require(deal.borrower == self.sender and deal.claim, "you have no such claim")
+        self.deals[name] = replace(deal, proceeds=proceeds)
+
+    @call
+    def pay_proceeds(self, name: str, proceeds: Money) -> None:
+        """The lender pays what the borrower has asked for, and takes the repayment that waits."""
+        deal = self.find(name)
+        self.require(deal.lender == self.sender, "you have no such loan")
+        self.require(proceeds == deal.proceeds, "the borrower has not asked for this amount")
+        self.pay(deal.cash, deal.repayment, to=deal.lender, settles=deal.debt)
+        self.pay(self.reserve(proceeds), proceeds, to=deal.borrower)
+        self.close(name, deal)
 
     def on_hold_ended(self, hold: Hold, amount: Money) -> None:
-        """If the bonds are seized or redeemed, they can't come back, so nothing is repaid."""
         for name, deal in self.deals.items():
-            if deal.collateral == hold:
-                if deal.debt:
-                    self.forgive(deal.debt)
-                del self.deals[name]
+            if deal.collateral == hold and deal.debt:
+                claim = self.owe(deal.lender, deal.borrower, deal.bonds, due=self.now)
+                self.deals[name] = replace(deal, claim=claim)
+            elif deal.collateral == hold:
+                self.close(str(name), deal)
 
     def find(self, name: str) -> Deal:
         self.require(name in self.deals, f"there is no repo {name}")
         return self.deals[name]
 
-    def close(self, name: str) -> None:
-        self.release(self.deals[name].collateral)
+    def buy_back(self, deal: Deal) -> None:
+        self.trade(deal.collateral, deal.bonds, deal.cash, deal.repayment, settles=deal.debt)
+
+    def close(self, name: str, deal: Deal) -> None:
+        self.release(deal.collateral)
+        self.release(deal.cash)
+        if deal.claim:
+            self.forgive(deal.claim)
+        self.ended[name] = deal
         del self.deals[name]
 
     @invariant
     def is_covered(self) -> bool:
-        return all(self.left(deal.collateral) == deal.bonds for deal in self.deals)
+        """The bonds of each deal are reserved, or else owed."""
+        return all(self.left(deal.claim or deal.collateral) == deal.bonds for deal in self.deals)
+
+    @invariant
+    def has_one_deal_for_each_name(self) -> bool:
+        """No deal is forgotten, and no name is used twice."""
+        return len(self.deals) + len(self.ended) == len(self.borrowers)
 
     @figure
     def loans(self) -> int:

@@ -19,7 +19,9 @@ class TransferFee(Contract):
         """Transfers an amount, and returns the fee."""
         self.require(amount.asset == self.minimum.asset, f"send only {self.minimum.asset}")
         self.require(self.rounded(amount).amount > 0, "send more than nothing")
-        fee = max(self.minimum, self.rounded(amount * self.percent / 100))
+        fee = self.rounded(max(self.minimum, amount * self.percent / 100))
+        if self.sender == self.collector:  # A fee to oneself would inflate the income.
+            fee *= 0
         hold = self.reserve(amount + fee)
         self.pay(hold, amount, to=to)
         self.pay(hold, fee, to=self.collector)

@@ -181,3 +181,14 @@ def test_wrong_argument_of_an_added_call_raises_at_the_line_of_the_attack():
     with pytest.raises(TypeError, match="numbr") as caught:
         run(attack="MisspellsArgument")
     assert "on_propose" in [frame.name for frame in traceback.extract_tb(caught.tb)]
+
+
+def test_the_example_passes_on_a_bid_for_another_asset():
+    step = """{at="4s", call="book.buy(face='1m USD', price=101)", by="bank-b"}"""
+    codes = Counter(each.code for each in receipts_of(run(f"steps=[{step}]"), "bank-b"))
+    assert codes["E_CONTRACT"] == 1
+
+
+def test_the_example_postpones_no_bid_in_a_book_without_batches():
+    result = run(f"faults[0].behaviour={EXAMPLES}:Postpone")
+    assert [each.code for each in receipts_of(result, "asia-fund")] == ["OK"]
