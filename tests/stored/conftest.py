@@ -39,9 +39,13 @@ def equal_scenarios_load_once() -> Iterator[None]:
 
 @pytest.fixture
 def own_code(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """Puts ``limits.py``, the checks and the attack of a user of 0.11.0, in the working folder."""
-    shutil.copy(STORED / "c971011/limits.py.txt", tmp_path / "limits.py")
+    """Puts users' modules in the working folder: ``limits.py`` with the checks and the attack of a
+    user of 0.11.0, and ``deposit.py`` with the contract of a user of 0.20.0."""
+    modules = {"limits": "c971011", "deposit": "3b53c6d"}
+    for module, commit in modules.items():
+        shutil.copy(STORED / commit / f"{module}.py.txt", tmp_path / f"{module}.py")
+        monkeypatch.delitem(sys.modules, module, raising=False)
     monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.delitem(sys.modules, "limits", raising=False)
     yield
-    sys.modules.pop("limits", None)
+    for module in modules:
+        sys.modules.pop(module, None)

@@ -25,6 +25,7 @@ RULES_VERSIONS = {
     "0b9e5db": 10,  # 0.17.0
     "4671fc2": 11,  # 0.18.0
     "225bf6b": 12,  # 0.19.0
+    "3b53c6d": 13,  # 0.20.0
 }
 """The latest version of the ledger's rules in each release, which its deployments use. A key is
 the release's commit, and the name of its folder."""

@@ -74,6 +74,12 @@ LOADED_BESU = "sandbox-1-bdd9900f"
 SEIZED = "tiny-1-96cea110"
 HALTED = "gold-1-08c4a8df"
 LENGTHENED = "programme-1-d05f2caf"
+DEPOSIT = "deposit-1-6313efcd"
+"""A run with a user's contract, whose module the fixture ``own_code`` provides."""
+REPO = "repo-default-1-d6bc729d"
+"""A run with a shipped contract, whose code has changed since."""
+PRICED = "price-shock-1-83376a96"
+STAGED = "spike-1-eb17b2c4"
 EXTERNALS = (EXTERNAL, PAXOS, TENDERMINT)
 """The runs that can be repeated only with ``--exec``."""
 

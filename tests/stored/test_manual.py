@@ -10,12 +10,7 @@ from tests.stored.contract import MODULES, Name, listed_names, other_names
 from tests.stored.manual import OUTPUT, pinned
 from tests.stored.outputs import fields
 
-INTENDED_BREAKS: dict[str, str] = {
-    "`may_hide_stop` are gone": r".*\b(unobserved|presumed_us|is_upper_bound|may_hide_stop)$",
-    "`mutants`": r"commands?:? mutants\b",
-    "`goals`": r"commands?:? goals\b",
-    "`bench --growth`": r"command bench: --growth$",
-}
+INTENDED_BREAKS: dict[str, str] = {}
 """For each break, its name in ``CHANGELOG.md`` and a pattern for the start of what it removes."""
 
 PINNED = pinned()

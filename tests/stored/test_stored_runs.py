@@ -21,8 +21,9 @@ ledger can't keep up with. ``0b9e5db/`` has overtaken orders, late refunds, an o
 missed one, a load test with a probe, and the saved run of a failed ``always``. ``4671fc2/`` has
 rules version 11 with a shortfall and a halt, stated leaders, an expectation that was set aside, and
 a file without ``schema``. ``225bf6b/`` has rules version 12 with a seizure, a change of settings, a
-halt of redemptions, and a fault that no request met. Stored samples never change; each release adds
-a folder.
+halt of redemptions, and a fault that no request met. ``3b53c6d/`` has rules version 13 with a
+user's contract and a shipped one, fixings, and a load in stages. Stored samples never change; each
+release adds a folder.
 """
 
 import json
@@ -46,6 +47,7 @@ from tests.stored.runs import (
     BOTH_SITES,
     COUPON,
     CREDIT,
+    DEPOSIT,
     DIVERGED,
     ESCAPED,
     EXTENDED,
@@ -73,6 +75,7 @@ from tests.stored.runs import (
     QUIET,
     RAFT,
     REAL,
+    REPO,
     RETAIL,
     RUNS,
     SEIZED,
@@ -113,7 +116,7 @@ LONG = sized((COUPON, OVERSEAS, LATER_OVERSEAS, RETAIL, FRIDAY), ())
 
 @pytest.fixture(params=RUNS)
 def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
-    if request.param == OWN_CHECK:
+    if request.param in (OWN_CHECK, DEPOSIT):
         request.getfixturevalue("own_code")
     return copied(request.param, tmp_path)
 
@@ -123,7 +126,9 @@ REPORTED = (FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE, NAMED, EXTEND
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "run", sized([*REPORTED, MIXED, OWN_CHECK, VERBS, GOVERNED, LED, SEIZED], RUNS), indirect=True
+    "run",
+    sized([*REPORTED, MIXED, OWN_CHECK, VERBS, GOVERNED, LED, SEIZED, REPO], RUNS),
+    indirect=True,
 )
 def test_the_report_of_a_stored_run_shows_its_recorded_summary(
     chainsim: Chainsim, run: str

@@ -35,9 +35,13 @@ COMPLETE = (
     runs.SEIZED,
     runs.HALTED,
     runs.LENGTHENED,
+    runs.PRICED,
+    runs.STAGED,
 )
 """The runs since 0.12.0, which store their origin, signed requests and checkpoints."""
-INCOMPLETE = [name for name in runs.RUNS if name not in (*COMPLETE, runs.SMALL_QUORUM)]
+OTHERS = (runs.SMALL_QUORUM, runs.DEPOSIT, runs.REPO)
+"""``test_released_contracts.py`` verifies the last two, which need the code of a contract."""
+INCOMPLETE = [name for name in runs.RUNS if name not in (*COMPLETE, *OTHERS)]
 
 
 @pytest.mark.parametrize("name", COMPLETE)
