@@ -3,8 +3,9 @@
 from nodes.byzantine.pending import Pending
 from nodes.ledger.contracts.contract import Contract, PartyId, call, figure, invariant
 from nodes.ledger.contracts.debts import Debt
-from nodes.ledger.contracts.holds import Blocked, Hold
+from nodes.ledger.contracts.holds import Hold
 from nodes.ledger.contracts.money import Money
+from nodes.ledger.contracts.spending import Blocked
 from nodes.ledger.contracts.tables import Table
 
 __all__ = [

@@ -106,7 +106,10 @@ def _decimal(value: object, _names: Names) -> Decimal:
 
 
 def _duration(value: object, _names: Names) -> datetime.timedelta:
-    return datetime.timedelta(microseconds=parse_duration(value))
+    try:
+        return datetime.timedelta(microseconds=parse_duration(value))
+    except OverflowError:
+        raise ValueError(f"expected at most {datetime.timedelta.max.days:,} days") from None
 
 
 def _party(value: object, names: Names) -> str:

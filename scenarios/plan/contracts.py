@@ -129,7 +129,11 @@ class CallReader:
         if kind := self._class(id_):
             typed = _typed_arguments(kind, id_, method, typed, names)
         # The arguments keep their order, so that outputs can show the call as it was written.
-        arguments = msgspec.json.encode(with_sorted_sets(typed), enc_hook=str).decode()
+        try:
+            arguments = msgspec.json.encode(with_sorted_sets(typed), enc_hook=str).decode()
+        except UnicodeEncodeError as error:
+            problem = f"{error.object[error.start]!a} is half of a character; write the whole one"
+            raise VerbError("call", f"{id_}.{method}: {problem}") from None
         if len(arguments) > MAX_ARGUMENTS_LENGTH:
             problem = f"the arguments may have at most {MAX_ARGUMENTS_LENGTH:,} characters"
             raise VerbError("call", problem)

@@ -107,7 +107,10 @@ def apply(document: dict[str, Any], settings: Iterable[Setting]) -> list[Scenari
             message = f'expected PATH=VALUE, like "faults[0].at=3s", got "{setting.text}"'
             errors.append(ScenarioError("--set", message))
             continue
-        problem = _set_at_path(document, steps, parse_value(setting.value))
+        value = parse_value(setting.value)
+        if steps[:-1] == ("contracts",) and isinstance(value, str):
+            steps = (*steps, "code")  # The short form of a contract leaves its settings alone.
+        problem = _set_at_path(document, steps, value)
         if problem:
             errors.append(ScenarioError(setting.path, f"{problem} (--set {setting.text})"))
     return errors

@@ -160,6 +160,11 @@ class Books:
         self.holds: Final = defaultdict[tuple[str, str], dict[int, HeldAmount]](dict)
         """The *holds*: amounts that contracts have reserved, and that their owners can't spend. The
         outer key is (account, asset), and the inner key is the hold's number."""
+        self.contract_debts: Final[dict[int, tuple[date, date | int]]] = {}
+        """For each debt of a contract that can give a market claim, by number: the business day on
+        which it was opened, and its due date or time."""
+        self.day_openings: Final[dict[date, int]] = {}
+        """The block time at which each business day was opened, while debts can give claims."""
         self.trades: Final[dict[str, Trade]] = {}
         self.trades_from: Final = defaultdict[str, dict[str, Trade]](dict)
         """The live trades by the source account of either leg."""

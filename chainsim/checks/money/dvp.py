@@ -30,7 +30,7 @@ from chainsim.checks.money.audit_step import (
 )
 from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import Trade
-from nodes.ledger.transactions import DvpAccept, DvpCancel, DvpPropose, DvpSettle
+from nodes.ledger.transactions import DvpAccept, DvpCancel, DvpPropose, DvpSettle, Leg
 from nodes.ledger.values.receipts import Posting
 from nodes.ledger.values.records import Account
 
@@ -106,9 +106,28 @@ def _require_open_trade(books: Books, id_: str) -> Trade:
     return books.trades[id_]
 
 
-def _trade_accounts(books: Books, trade: Trade) -> list[Account]:
+def _accounts_of(books: Books, delivery: Leg, payment: Leg) -> list[Account]:
     """The source and target of the delivery, then those of the payment."""
-    return [books.account(id_) for leg in trade.legs for id_ in (leg.source, leg.target)]
+    return [books.account(id_) for leg in (delivery, payment) for id_ in (leg.source, leg.target)]
+
+
+def check_sides(books: Books, delivery: Leg, payment: Leg) -> Objections:
+    """Yield an objection unless the legs go in opposite directions between two parties."""
+    seller, receiver, buyer, payee = (each.owner for each in _accounts_of(books, delivery, payment))
+    if seller == buyer or (receiver, payee) != (buyer, seller):
+        yield Objection(DVP, "a leg doesn't go from one party of the trade to the other")
+
+
+def check_exchanges(books: Books, delivery: Leg, payment: Leg) -> Objections:
+    """Yield an objection for each account of a trade that may not settle it now."""
+    may_settle = {"LICENSED"}
+    if books.policies.suspended_settlement == "settle":
+        may_settle.add("SUSPENDED")
+    for account in _accounts_of(books, delivery, payment):
+        yield from eligibility.verified(books, account)
+        firm = books.keeper_of(account)
+        if firm is not None and firm.licence not in may_settle:
+            yield Objection(RESTRAINTS, "settles at {}, which is {}", firm.id, firm.licence)
 
 
 def _check_sender_is_trader(step: AuditStep, trade: Trade) -> Objections:
@@ -153,12 +172,11 @@ def _propose(step: AuditStep, body: DvpPropose) -> Objections:
         yield Objection(DVP, "the trade is not of securities or another currency against cash")
     yield from may_agree(step, trade)
     yield from eligibility.check_whole_units(books, sold.asset, sold.amount)
-    seller_bonds, buyer_bonds, buyer_cash, seller_cash = accounts = _trade_accounts(books, trade)
+    seller_bonds, buyer_bonds, buyer_cash, seller_cash = accounts = _accounts_of(books, *trade.legs)
     seller, buyer = seller_bonds.owner, buyer_cash.owner
     if {seller, buyer} != {step.sender, body.counterparty}:
         yield Objection(CONSENT, "the sender and the counterparty don't own the debited accounts")
-    if seller == buyer or (buyer_bonds.owner, seller_cash.owner) != (buyer, seller):
-        yield Objection(DVP, "a leg doesn't go from one party of the trade to the other")
+    yield from check_sides(books, *trade.legs)
     yield from eligibility.verified(books, *accounts)
     yield from eligibility.may_receive(books, buyer_bonds)
     yield from eligibility.may_receive(books, seller_cash)
@@ -212,14 +230,7 @@ def deliver(step: AuditStep, trade: Trade) -> Objections:
     books = step.books
     if trade.due and books.day() < trade.due:
         yield Objection(DVP, "{} is not due before {}", trade.id, trade.due)
-    may_settle = {"LICENSED"}
-    if books.policies.suspended_settlement == "settle":
-        may_settle.add("SUSPENDED")
-    for account in _trade_accounts(books, trade):
-        yield from eligibility.verified(books, account)
-        firm = books.keeper_of(account)
-        if firm is not None and firm.licence not in may_settle:
-            yield Objection(RESTRAINTS, "settles at {}, which is {}", firm.id, firm.licence)
+    yield from check_exchanges(books, *trade.legs)
     for leg in trade.legs:
         asset, amount = leg.amount.asset, leg.amount.amount
         if books.is_frozen(leg.source):

@@ -1,18 +1,20 @@
 """Judges the money that contracts move, from the receipts and without the contracts' code.
 
 A *hold* is an amount that a call has reserved. A call may reserve only what its sender owns, and a
-contract may pay only out of its own holds, under the rules of a transfer. Whether the contract was
-right to do so is for its own invariants to say.
+contract may pay only out of its own holds, under the rules of a transfer or a sale. Whether the
+contract was right to do so is for its own invariants to say.
 
 The functions yield *objections*: reasons why the ledger should have refused a movement.
 """
 
 from collections.abc import Iterator
+from datetime import date
 from typing import Final
 
+import msgspec
 from msgspec.structs import replace
 
-from chainsim.checks.money import eligibility
+from chainsim.checks.money import coupon_books, dvp, eligibility
 from chainsim.checks.money.audit_step import (
     AUTHORITY,
     CONSENT,
@@ -24,9 +26,12 @@ from chainsim.checks.money.audit_step import (
     Rule,
 )
 from chainsim.checks.money.books import Books, Unknown
-from nodes.ledger.transactions import ContractCall, Money
+from chainsim.checks.money.entries import Trade
+from nodes.ledger.transactions import ContractCall, Leg, Money
 from nodes.ledger.values.contract_records import (
+    DEBT,
     MOVEMENT,
+    DebtChange,
     HeldAmount,
     MovedLeg,
     Movement,
@@ -50,28 +55,64 @@ def without_movements(receipt: Receipt) -> Receipt:
 def movement_steps(step: AuditStep, receipt: Receipt) -> Iterator[tuple[AuditStep, Objections]]:
     """Yield a step for each movement in ``receipt``, with its objections. ``step`` covers the rest
     of that receipt. Book each before the next, since limits on holders depend on the earlier."""
+    _book_debts(step.books, receipt)
     first = len(step.receipt.postings)
-    for movement in notes_in(receipt.data, MOVEMENT, Movement):
-        postings = receipt.postings[first : first + 2 * len(movement.legs)]
+    for movement, legs in _with_claims(notes_in(receipt.data, MOVEMENT, Movement)):
+        postings = receipt.postings[first : first + 2 * legs]
         first += len(postings)
-        part = AuditStep(step.books, replace(receipt, postings=postings, minted=()), step.body)
-        yield part, _movement(part, movement)
+        own = replace(receipt, postings=postings, minted=())
+        part = AuditStep(step.books, own, step.body, receipt)
+        yield part, _movement(part, movement, step.signers)
 
 
-def _movement(step: AuditStep, movement: Movement) -> Objections:
-    call = step.body if isinstance(step.body, ContractCall) else None
+def _with_claims(movements: list[Movement]) -> list[tuple[Movement, int]]:
+    """Each movement with its number of legs, including those of the market claims that follow it.
+    The audit works out the claims itself, and needs only to know which postings are theirs."""
+    counted: list[tuple[Movement, int]] = []
+    for movement in movements:
+        if movement.kind == "claim" and counted:
+            trade, legs = counted.pop()
+            counted.append((trade, legs + len(movement.legs)))
+        else:
+            counted.append((movement, len(movement.legs)))
+    return counted
+
+
+def _book_debts(books: Books, receipt: Receipt) -> None:
+    if books.rules.debts_carry_claims:
+        today = books.today or books.genesis.first_business_day
+        for change in notes_in(receipt.data, DEBT, DebtChange):
+            if change.kind == "opens":
+                due = change.owed.due_on or change.owed.due_us or 0
+                books.contract_debts[change.number] = today, due
+
+
+def _movement(step: AuditStep, movement: Movement, signers: tuple[str, ...]) -> Objections:
+    books, call = step.books, step.body if isinstance(step.body, ContractCall) else None
     if movement.contract != (call and call.contract) and (call or movement.kind != "release"):
         yield Objection(CONSENT, "moves a hold of {} without a call of it", movement.contract)
     try:
         for leg in movement.legs:
-            yield from eligibility.check_whole_units(step.books, leg.asset, leg.amount)
+            yield from eligibility.check_whole_units(books, leg.asset, leg.amount)
             if movement.kind == "reserve":
                 travels = call is not None and call.travel_hash is not None
-                yield from _reserve(step, leg, HeldAmount(movement.contract, leg.amount, travels))
+                is_cosigned = _has_both_authorities(step, signers) or msgspec.UNSET
+                held = HeldAmount(movement.contract, leg.amount, travels, is_cosigned)
+                yield from _reserve(step, leg, held)
             else:
                 yield from _take(step, movement, leg)
+        if movement.kind == "trade" and books.rules.one_payment_path:
+            yield from _trade(step, movement)
     except Unknown as missing:
         yield Objection(CONSENT, "{}", str(missing))
+
+
+def _has_both_authorities(step: AuditStep, signers: tuple[str, ...]) -> bool:
+    """Whether the ministry has sent a call, and the central bank has co-signed it."""
+    books = step.books
+    if not books.rules.one_payment_path or books.party(step.sender).role != "mof":
+        return False
+    return any(books.party(id_).role == "sbp" for id_ in signers)
 
 
 def _reserve(step: AuditStep, leg: MovedLeg, held: HeldAmount) -> Objections:
@@ -81,7 +122,7 @@ def _reserve(step: AuditStep, leg: MovedLeg, held: HeldAmount) -> Objections:
             CONSENT, "reserves in {} without the consent of {}", source.id, source.owner
         )
     may_give = books.party(step.sender).role in ("investor", "vasp", "dealer", "sbp", "mof")
-    if not may_give or _is_own_debt(books, step.sender, leg.asset):
+    if not may_give or (_is_own_debt(books, step.sender, leg.asset) and not held.is_cosigned):
         yield Objection(AUTHORITY, "the role of {} may not give {}", step.sender, leg.asset)
     yield from eligibility.verified(books, source)
     yield from _licensed(books, source.owner)
@@ -91,7 +132,7 @@ def _reserve(step: AuditStep, leg: MovedLeg, held: HeldAmount) -> Objections:
 
 
 def _take(step: AuditStep, movement: Movement, leg: MovedLeg) -> Objections:
-    """Audit a release or a payment out of a hold."""
+    """Audit a release, a payment or one leg of a trade."""
     books = step.books
     holds = books.holds[leg.source, leg.asset]
     held = holds.pop(leg.hold, None) or HeldAmount("", 0, has_travel_data=False)
@@ -108,17 +149,57 @@ def _take(step: AuditStep, movement: Movement, leg: MovedLeg) -> Objections:
     yield from eligibility.verified(books, source, target)
     yield from _licensed(books, source.owner)
     yield from eligibility.may_receive(books, target)
-    if movement.kind == "trade" and _is_own_debt(books, target.owner, leg.asset):
-        yield Objection(CONSENT, "the ministry trades its own debt")
+    if not held.is_cosigned:
+        yield from _may_act_alone(books, movement, source.owner)
     if books.is_frozen(source.id):
         frozen = books.describe_freeze(source.id)
         yield Objection(RESTRAINTS, "pays out of {}, which is {}", source.id, frozen)
     yield from eligibility.may_transfer(step, leg.asset, leg.amount, source.owner, target.owner)
-    if leg.asset not in books.securities and not held.has_travel_data:
+    # The travel rule concerns payments. Only rules version 13 applied it to contracts' trades too.
+    is_payment = movement.kind == "pay" or not books.rules.one_payment_path
+    if is_payment and leg.asset not in books.securities and not held.has_travel_data:
         cash = Money(leg.asset, leg.amount)
         yield from eligibility.check_travel_rule(books, source.id, target.id, cash, None)
     step.post(source.id, leg.asset, -leg.amount, "reserved")
     step.post(target.id, leg.asset, leg.amount)
+
+
+def _may_act_alone(books: Books, movement: Movement, giver: str) -> Objections:
+    """Yield an objection if the ministry gives what it could not without the central bank."""
+    if movement.kind == "trade":
+        if any(_is_own_debt(books, giver, leg.asset) for leg in movement.legs):
+            yield Objection(CONSENT, "the ministry trades its own debt")
+    elif books.party(giver).role == "mof" and books.rules.one_payment_path:
+        yield Objection(AUTHORITY, "the ministry pays without the central bank's signature")
+
+
+def _trade(step: AuditStep, movement: Movement) -> Objections:
+    """Audit what concerns both legs of a trade: its sides, and its market claims."""
+    books = step.books
+    first, second = (
+        Leg(leg.source, leg.target, Money(leg.asset, leg.amount)) for leg in movement.legs
+    )
+    yield from dvp.check_sides(books, first, second)
+    yield from dvp.check_exchanges(books, first, second)
+    due = _settlement_date(books, movement.settles)
+    for delivery, payment in ((first, second), (second, first)):
+        sold = delivery.amount
+        if due is not None and sold.asset in books.securities:
+            sale = Trade("", sold.asset, "", "", delivery, payment, 0, due, face=sold.amount)
+            yield from coupon_books.pass_coupons_to_buyer(step, sale)
+
+
+def _settlement_date(books: Books, debt: int) -> date | None:
+    """The earlier business day for which the trade that settles a debt was meant; None if it is on
+    time. That is the debt's due day, or the day on which it was opened if that is later."""
+    if debt not in books.contract_debts or books.today is None:
+        return None
+    opened, due = books.contract_debts[debt]
+    if isinstance(due, int):
+        days = reversed(books.day_openings)
+        due = next((day for day in days if day <= opened or books.day_openings[day] <= due), opened)
+    day = max(opened, due)
+    return day if day < books.today else None
 
 
 def _is_own_debt(books: Books, party: str, asset: str) -> bool:

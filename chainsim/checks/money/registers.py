@@ -228,6 +228,8 @@ def _open_day(step: AuditStep, body: DayOpen) -> Objections:
         if day := coupon_books.record_due(books, security, body.date, body.date):
             books.record_days.add((day, entry[1]))
     books.today = body.date
+    if books.genesis.contracts and books.rules.debts_carry_claims:
+        books.day_openings[body.date] = books.now_us
 
 
 def _add_holidays(step: AuditStep, body: HolidaysAdd) -> Objections:

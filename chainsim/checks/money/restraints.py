@@ -105,7 +105,7 @@ class Restraints(MoneyProperty):
         # Tax that is withheld from a coupon is as exempt as the coupon, so leave it out.
         for income in step.income:
             series = self.books.securities[income.series].terms
-            if series.tax and step.receipt.type != "DVP_SETTLE" and income.tax:
+            if series.tax and not income.is_claim and income.tax:
                 changes[series.tax.account, series.currency] -= income.tax
         return changes
 
@@ -255,6 +255,8 @@ def _force(step: AuditStep, body: ForcedTransfer) -> Objections:
     if security and limited and source.owner != target.owner:
         yield from eligibility.may_hold(step, security.terms, target.owner, amount)
         yield from holder_limits.may_deliver(books, security, source.owner, target.owner, amount)
+    if body.order == "move" and source.owner == target.owner and books.rules.moves_end_holds:
+        holds.end_holds(step, source.id, asset, amount)  # before anything frozen, and any trade
     yield from _free_up(step, source.id, asset, amount, step.balance(source.id, asset, "frozen"))
     thawed = max(0, amount - step.balance(source.id, asset))
     if books.rules.seizures_execute_freezes:

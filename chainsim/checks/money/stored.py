@@ -84,6 +84,7 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "frozen": lambda freeze: sorted((order.by, order.order) for order in freeze.orders),
     "frozen-coupons": lambda entry: [(it.key, it.amount, it.earned_by) for it in entry.coupons],
     "fx": attrgetter("rate_e4"),
+    "day-opened": int,
     "hold": lambda held: held,
     "holidays": attrgetter("dates"),
     "live-offer": str,
@@ -216,6 +217,7 @@ def _expected_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[t
 
 
 def _expected_market(books: Books) -> Iterator[tuple[Key, object]]:
+    yield from ((("day-opened", str(day)), at_us) for day, at_us in books.day_openings.items())
     for holding, holds in books.holds.items():
         yield from ((("hold", *holding, serial_key(n)), held) for n, held in holds.items())
     yield ("day",), books.today

@@ -42,6 +42,7 @@ from nodes.ledger.versions import (
     RULES_V11,
     RULES_V12,
     RULES_V13,
+    RULES_V14,
 )
 
 MAX_PRICE_E4: Final = 10**9
@@ -94,6 +95,10 @@ class AuditRules:
         self.strong_keys: Final = version >= RULES_V13
         self.draws_cover_debt: Final = version >= RULES_V13
         self.market_prices: Final = version >= RULES_V13
+
+        self.one_payment_path: Final = version >= RULES_V14
+        self.debts_carry_claims: Final = version >= RULES_V14
+        self.moves_end_holds: Final = version >= RULES_V14
 
 
 rules_of: Final = cache(AuditRules)

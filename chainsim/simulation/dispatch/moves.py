@@ -3,7 +3,8 @@
 The dispatcher decides when each planned transaction (*step*) is sent. In a move, each customer has
 a *lane*: the steps that open its new account and empty its old ones. ``lane.accounts`` lists the
 old accounts, and the new one last. Balances aren't known in advance, so each transfer is rewritten
-when it is sent, to take the whole free balance. What stays behind is a *leftover*.
+when it is sent, to take the whole free balance. An order of the licensor also takes the *holds*,
+the amounts that contracts have reserved. What stays behind is a *leftover*.
 
 A move must not evade a freeze:
 
@@ -18,7 +19,7 @@ Other steps normally skip past a move that waits for an unresponsive party. But 
 move's new account must wait, since the ledger would refuse it.
 """
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Final
 
@@ -31,10 +32,13 @@ from nodes.block import Block
 from nodes.ledger import transactions as tx
 from nodes.ledger.settlement.restraint import lifted_accounts
 from nodes.ledger.values.codes import E_FROZEN, OK
+from nodes.ledger.values.contract_records import changes_of_holds
 from scenarios.plan.order import body_of
 from scenarios.plan.refusal_causes import ids_named_by
 from scenarios.verbs.register import Register
 from scenarios.verbs.spec import Lane, Leftover
+
+_CHANGE_HOLDS: Final = frozenset(("CONTRACT_CALL", "FREEZE", "FORCED_TRANSFER", "REDEEM"))
 
 
 class Moves:
@@ -57,9 +61,14 @@ class Moves:
         """The holdings for which a move has sent a transfer that no block has debited yet."""
         self._substitutes: Final[dict[Lane, dict[tuple[str, str], str]]] = defaultdict(dict)
         """Lane -> (planned source account, asset) -> the account that is emptied in its place."""
+        self._held: Final = Counter[tuple[str, str]]()
+        """(account, asset) -> the sum of its holds."""
 
     def on_block(self, block: Block) -> None:
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+            if receipt.data and receipt.type in _CHANGE_HOLDS:
+                for holding, change in changes_of_holds(receipt.data):
+                    self._held[holding] += change
             if self._unbooked:
                 self._unbooked -= {(p.account, p.asset) for p in receipt.postings if p.delta < 0}
             if receipt.type not in ("FREEZE", "UNFREEZE", "COUPON_PAY") or receipt.code != OK:
@@ -76,9 +85,16 @@ class Moves:
     def _is_frozen(self, lane: Lane, account: str) -> bool:
         return bool(self._freezes[account] or self._freezes[lane.customer])
 
+    def _movable(self, lane: Lane, account: str, asset: str) -> int:
+        """The amount that a lane's transfer takes, unless the account is frozen."""
+        held = self._held[account, asset] if lane.ends_holds else 0
+        return self._funds.free(account, asset) + held
+
     def can_move(self, lane: Lane) -> bool:
-        """Whether any old account of the lane has a free balance and isn't frozen."""
-        held = (account for account, asset in lane.old_holdings if self._funds.free(account, asset))
+        """Whether any old account of the lane has something to move and isn't frozen."""
+        held = (
+            account for account, asset in lane.old_holdings if self._movable(lane, account, asset)
+        )
         return any(not self._is_frozen(lane, account) for account in held)
 
     def is_barred(self, step: DispatchStep) -> bool:
@@ -146,10 +162,12 @@ class Moves:
         if lane is None or not isinstance(body, tx.Transfer | tx.ForcedTransfer):
             return step.plan.operation
         body = replace(body, source=self._choose_source(lane, body))
-        free = self._funds.free(body.source, body.amount.asset)
-        if not free or (self._is_frozen(lane, body.source) and isinstance(body, tx.ForcedTransfer)):
+        amount = self._movable(lane, body.source, body.amount.asset)
+        if not amount or (
+            self._is_frozen(lane, body.source) and isinstance(body, tx.ForcedTransfer)
+        ):
             return b""
-        return tx.Transaction(replace(body, amount=tx.Money(body.amount.asset, free))).encode()
+        return tx.Transaction(replace(body, amount=tx.Money(body.amount.asset, amount))).encode()
 
     def _choose_source(self, lane: Lane, body: tx.Transfer | tx.ForcedTransfer) -> str:
         """Returns the account from which a transfer should take its asset.
@@ -158,11 +176,15 @@ class Moves:
         redirected to another old account that holds some and has no transfer of its own.
         """
         asset, substitutes = body.amount.asset, self._substitutes.get(lane, {})
-        if (body.source, asset) in substitutes or self._funds.free(body.source, asset):
+        if (body.source, asset) in substitutes or self._movable(lane, body.source, asset):
             return self._chosen_source(lane, body.source, asset)
         taken = {account for holding, account in substitutes.items() if holding[1] == asset}
         for account in lane.accounts[:-1]:
-            if account in lane.sources or account in taken or not self._funds.free(account, asset):
+            if (
+                account in lane.sources
+                or account in taken
+                or not self._movable(lane, account, asset)
+            ):
                 continue
             if not (self._is_frozen(lane, account) and isinstance(body, tx.ForcedTransfer)):
                 return account

@@ -101,6 +101,8 @@ class Refusals:
         # A scenario names co-signers in `by` for a verb (an action such as `pay`), and in
         # `cosigners` for a single transaction.
         remedy = f"must co-sign; name it in `{'by' if submission.verb else 'cosigners'}`"
+        if submission.verb and submission.type == "CONTRACT_CALL":
+            remedy = "must co-sign the call that reserves the amount; name it there in `cosigner`"
         match decode_refusal(detail, submission.type):
             case NoSecondAuthority():
                 own_role = self._genesis.roles.get(submission.party)

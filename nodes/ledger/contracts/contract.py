@@ -2,14 +2,16 @@
 
 import datetime
 from collections.abc import Callable, Mapping
+from fractions import Fraction
 from itertools import islice
 from typing import Final, Literal, NamedTuple, NewType, overload
 
 from nodes.ledger.context import TxContext
 from nodes.ledger.contracts import debts, holds
 from nodes.ledger.contracts.debts import Debt
-from nodes.ledger.contracts.holds import Hold, Payment
+from nodes.ledger.contracts.holds import Hold
 from nodes.ledger.contracts.money import Money, minor_units, money_of
+from nodes.ledger.contracts.spending import Payment, Spending
 from nodes.ledger.conventions.calendar import business_days
 from nodes.ledger.settlement.contract_calls import ContractCall
 from nodes.ledger.store.kinds import OWED
@@ -110,11 +112,17 @@ class Contract:
             raise Refused(E_CONTRACT, str(reason)[:MAX_REASON_LENGTH])
 
     def rounded(self, amount: Money) -> Money:
-        """The amount as the ledger would move it: rounded down to the asset's smallest unit."""
-        return money_of(self._ctx, minor_units(self._ctx, amount), amount.asset)
+        """The amount rounded down to what the ledger can move: whole minor units of cash, or a
+        multiple of a series' denomination."""
+        minor = minor_units(self._ctx, amount)
+        series = self._ctx.series(amount.asset)
+        if series is not None and self._ctx.rules.movable_rounding:
+            minor = int(Fraction(minor, series.denomination)) * series.denomination
+        return money_of(self._ctx, minor, amount.asset)
 
     def reserve(self, amount: Money) -> Hold:
-        """Reserves an amount of the sender in its own account, or refuses the call."""
+        """Reserves an amount of the sender in its own account, or refuses the call. An amount that
+        rounds to zero gives an empty hold."""
         travels = self._require_call("reserve").travel_hash is not None
         minor = minor_units(self._ctx, amount)
         return holds.reserve(self._ctx, self.id, amount.asset, minor, travels=travels)
@@ -141,7 +149,8 @@ class Contract:
         self, goods: Hold, quantity: Money, cash: Hold, price: Money, *, settles: Debt | None = None
     ) -> None:
         """Exchanges ``quantity`` out of ``goods`` for the total ``price`` out of ``cash``, between
-        the owners of these holds: both legs or neither. Otherwise it is like ``pay``."""
+        the owners of these holds: both legs or neither, under all rules of a sale. If it settles
+        a debt late, the buyer gets the coupons that it has missed. Raises ``Blocked``."""
         if goods.asset == cash.asset:
             raise ValueError(f"both holds of a trade are of {goods.asset}; use pay")
         delivery = self._payment(goods, quantity, cash.owner)
@@ -163,9 +172,9 @@ class Contract:
         debts.end(self._ctx, self.id, debt, "defaulted")
 
     def on_hold_ended(self, hold: Hold, amount: Money) -> None:
-        """Called when a seizure, the freeze of an amount or a redemption has ended a hold, of which
-        ``amount`` was left. It may change tables and debts and release holds, but it has no sender
-        and can't refuse or pay."""
+        """Called when a seizure, an ordered move, the freeze of an amount or a redemption has ended
+        a hold, of which ``amount`` was left. It may change tables and debts and release holds, but
+        it has no sender and can't refuse or pay."""
 
     def _require_call(self, name: str) -> ContractCall:
         if self._call is None:
@@ -180,9 +189,11 @@ class Contract:
 
     def _make(self, *payments: Payment, settles: Debt | None) -> None:
         self._require_call("pay or self.trade")
+        ctx = self._ctx
         if settles is None:
-            holds.pay(self._ctx, self.id, *payments, settles=0)
+            Spending(ctx, self.id, payments, 0).execute(None)
             return
-        rest = debts.after_payment(self._ctx, self.id, settles, payments[-1])
-        holds.pay(self._ctx, self.id, *payments, settles=settles.number)
-        self._ctx.put((OWED, serial_key(settles.number)), rest)
+        rest = debts.after_payment(ctx, self.id, settles, payments[-1])
+        due = debts.settlement_date(ctx, settles)
+        Spending(ctx, self.id, payments, settles.number).execute(due)
+        ctx.put((OWED, serial_key(settles.number)), rest)

@@ -9,9 +9,12 @@ from msgspec.structs import force_setattr
 from consensus.support.decimals import decimal_context
 from nodes.ledger.context import TxContext
 from nodes.ledger.conventions.currencies import commodity_unit, decimal_places_of
-from nodes.ledger.values.codes import E_CURRENCY, Refused
+from nodes.ledger.values.codes import E_AMOUNT, E_CURRENCY, Refused
 
 type Factor = Decimal | int
+
+MAX_DIGITS: Final = 1000
+"""Far more digits than any balance has. A caller could otherwise have a million converted."""
 
 _DECIMALS: Final = decimal_context()
 """Does all arithmetic here, since a contract may call it under a decimal context of its own."""
@@ -92,6 +95,8 @@ def minor_units(ctx: TxContext, money: Money) -> int:
     """An amount in minor units. It is rounded down, so the parts of a hold never exceed it."""
     if not isinstance(money, Money):
         raise TypeError(f'expected Money, like Money(5, "USD"), got {money!r}')
+    if money and money.amount.adjusted() > MAX_DIGITS:
+        raise Refused(E_AMOUNT, f"the amount has more than {MAX_DIGITS} digits")
     return int(_DECIMALS.scaleb(money.amount, _decimal_places(ctx, money.asset)))
 
 

@@ -8,15 +8,12 @@ don't count. Holdings are *stranded* if they are at an exchange whose licence is
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from hashlib import sha256
-from typing import Final
 
 import msgspec
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.settlement.restraint import MOVE_ORDER
 from nodes.ledger.values.records import Account, Party
-
-MOVE_ORDER: Final = "move"
-"""The order reference that marks a forced transfer as a part of a move."""
 
 
 # ``A`` is the type in which an output gives amounts.

@@ -57,4 +57,6 @@ def _role_refusals(transaction: str) -> dict[str, RoleRefusal]:
     for row in ROWS:
         if row.transaction == transaction and row.co_signers in get_args(Role):
             refusals.append(NoCosigner(row.co_signers))
+    if transaction == "CONTRACT_CALL":  # for a hold of the ministry
+        refusals.append(NoCosigner("sbp"))
     return {refusal.detail: refusal for refusal in refusals}

@@ -89,9 +89,17 @@ def settled_deals(
 
 
 def contract_deals(data: Mapping[str, str]) -> Iterator[SettledDeal]:
-    """Yields the transfers and trades that contracts made, from a receipt's ``data_by_name``."""
+    """Yields the transfers, trades and claims of contracts, from a receipt's ``data_by_name``."""
+    traded: dict[int, str] = {}  # the asset of each hold in the latest trade
     for movement in notes_in(data.items(), MOVEMENT, Movement):
         first, last = movement.legs[0], movement.legs[-1]
+        if movement.kind == "trade":
+            traded = {leg.hold: leg.asset for leg in movement.legs}
+        elif movement.kind == "claim":
+            debit = Posting(first.source, first.asset, "free", -first.amount)
+            credit = Posting(first.target, first.asset, "free", first.amount)
+            yield _missed_coupon_deal("claim", traded[first.hold], debit, credit)
+            continue
         changes = Counter[tuple[str, str]]()
         for leg in movement.legs:
             changes[leg.source, leg.asset] -= leg.amount

@@ -24,6 +24,7 @@ from nodes.ledger.store.kinds import MINTER, PAUSED
 from nodes.ledger.transactions import Body, CashBurn, KeyRotate
 from nodes.ledger.values import details
 from nodes.ledger.values.codes import E_KEY, E_LICENCE, E_PAUSED, E_ROLE, Refused
+from nodes.ledger.values.records import Party
 from nodes.ledger.values.role_refusals import NoCosigner, WrongSender
 from nodes.ledger.versions import RULES_V1
 
@@ -77,15 +78,7 @@ def access_row_for(type_name: str, role: str) -> AccessRow | None:
 
 def check(ctx: TxContext, type_name: str, body: Body) -> None:
     """Raise E_ROLE, E_PAUSED, E_LICENCE, E_KEY or E_QUORUM if roles.csv forbids the transaction."""
-    sender = ctx.sender
-    row = access_row_for(type_name, sender.role)
-    # Validators and minters of a cash token have rights in addition to those of their role.
-    if row is None and validators.is_member(ctx, sender.id):
-        row = access_row_for(type_name, "validator")
-    if row is None and ctx.get((MINTER, sender.id)) is not None:
-        row = access_row_for(type_name, "minter")
-    if row is None or row.since > ctx.rules_version:
-        raise Refused(E_ROLE, WrongSender(sender.role, type_name).detail)
+    row = _row_of(ctx, ctx.sender, type_name)
     if (
         not row.while_paused
         and ctx.get(PAUSED) is not None
@@ -93,11 +86,36 @@ def check(ctx: TxContext, type_name: str, body: Body) -> None:
     ):
         raise Refused(E_PAUSED)
     if row.licence_states:
-        holder = licence_holder(ctx, sender)
-        if holder is not None and holder.licence not in row.licence_states:
-            raise Refused(E_LICENCE, details.NO_LICENCE.text(name=holder.id, state=holder.licence))
+        _check_licence(ctx, ctx.sender, row)
     if row.co_signers:
         CO_SIGNERS[row.co_signers](ctx, body)
+
+
+def check_could_send(ctx: TxContext, party: Party, type_name: str) -> None:
+    """Raise E_ROLE or E_LICENCE unless a party could itself send what a contract does for it."""
+    row = _row_of(ctx, party, type_name)
+    if row.licence_states:
+        _check_licence(ctx, party, row)
+
+
+def _row_of(ctx: TxContext, party: Party, type_name: str) -> AccessRow:
+    """The rule under which a party sends a type of transaction; E_ROLE if it has none."""
+    row = access_row_for(type_name, party.role)
+    # Validators and minters of a cash token have rights in addition to those of their role.
+    if row is None and validators.is_member(ctx, party.id):
+        row = access_row_for(type_name, "validator")
+    if row is None and ctx.get((MINTER, party.id)) is not None:
+        row = access_row_for(type_name, "minter")
+    if row is None or row.since > ctx.rules_version:
+        raise Refused(E_ROLE, WrongSender(party.role, type_name).detail, party.id)
+    return row
+
+
+def _check_licence(ctx: TxContext, party: Party, row: AccessRow) -> None:
+    holder = licence_holder(ctx, party)
+    if holder is not None and holder.licence not in row.licence_states:
+        detail = details.NO_LICENCE.text(name=holder.id, state=holder.licence)
+        raise Refused(E_LICENCE, detail, party.id)
 
 
 def _overrides_pause(ctx: TxContext, type_name: str) -> bool:

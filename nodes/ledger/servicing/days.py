@@ -25,7 +25,7 @@ from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4
 from nodes.ledger.instruments.quotes import fixing_at_rate
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.entitlement import create_market_claims
-from nodes.ledger.store.kinds import DAY, DEBT_PRICE, PRICE
+from nodes.ledger.store.kinds import DAY, DAY_OPENED, DEBT_PRICE, PRICE
 from nodes.ledger.store.state import latest_fx_key
 from nodes.ledger.values.bodies import MIN_YIELD_E4, Body, Name, NewName
 from nodes.ledger.values.codes import (
@@ -79,6 +79,9 @@ def open_day(ctx: TxContext, body: DayOpen) -> None:
         raise Refused(E_DATE, f"the next business day is {expected}")
     create_market_claims(ctx, previous_business_day(expected, ctx.closed))
     ctx.put(DAY, Day(expected))
+    if genesis.contracts and ctx.rules.debts_carry_claims:
+        # A contract's debt may be due at a time, and its market claims need the day of that time.
+        ctx.put((DAY_OPENED, str(expected)), ctx.block.time_us)
 
 
 class FxFixing(Body, frozen=True, kw_only=True, tag="FX_FIX"):

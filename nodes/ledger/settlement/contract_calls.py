@@ -62,7 +62,11 @@ class MissingContract(Exception):
 
 def call_contract(ctx: TxContext, body: ContractCall) -> None:
     """CONTRACT_CALL: run the method. A refusal undoes all of it; any other error ends the run."""
-    _program(ctx, body.contract).execute(ctx, body)
+    try:
+        _program(ctx, body.contract).execute(ctx, body)
+    except Refused as refusal:
+        # The detail may quote any text of the contract, but a receipt is valid UTF-8.
+        raise Refused(refusal.code, refusal.detail.encode(errors="replace").decode()) from None
 
 
 def _program(ctx: TxContext, id_: str) -> Program:

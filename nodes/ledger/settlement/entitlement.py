@@ -8,7 +8,8 @@ delivery works as follows:
 - A trade is due on acceptance or on its stated settlement date. Its claim is fixed at the close of
   the record date (``create_market_claims``) and passes to the buyer on settlement
   (``pass_claims_to_buyer``). If the trade never settles, the seller keeps the coupon. If it is due
-  but not yet funded at the record date, its claim is created only on settlement.
+  but not yet funded at the record date, its claim is created only on settlement. So is that of a
+  contract's trade, which is due when the debt that it settles is (``pass_late_claims``).
 - Newly issued securities are due on their auction's settlement date, up to which the buyer pays
   accrued interest. The issuer owes the buyer the coupons recorded since
   (``credit_missed_coupons``).
@@ -21,7 +22,7 @@ Holdings are not copied at the record date. Each is saved when it first changes 
 (``TxContext.post``); for all others the current balance is the record-date balance.
 """
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from datetime import date
 from fractions import Fraction
 from heapq import merge
@@ -44,6 +45,7 @@ from nodes.ledger.values.market_records import (
     Auction,
     IncomeNote,
     Instruction,
+    Lot,
     MarketClaim,
     MarketClaims,
     Offer,
@@ -52,8 +54,6 @@ from nodes.ledger.values.market_records import (
 from nodes.ledger.values.records import Order, Series
 
 NO_NOTE: Final = IncomeNote()
-
-Deal = Instruction | Offer | Auction
 
 
 class Income:
@@ -204,12 +204,12 @@ def _owner(ctx: TxContext, id_: str) -> str:
     return "" if account is None else account.owner
 
 
-def is_cum_coupon(ctx: TxContext, deal: Deal, due: date, coupon: CouponDate) -> bool:
+def is_cum_coupon(ctx: TxContext, first_coupon: int, due: date, coupon: CouponDate) -> bool:
     """Whether the buyer gets ``coupon`` with a delivery that is due on ``due``."""
-    # From version 3 of the ledger's rules, a deal stores the buyer's first coupon, so that a
-    # holiday that is declared later can't change it.
-    if deal.first_coupon:
-        return coupon.number >= deal.first_coupon
+    # From version 3 of the ledger's rules, a deal stores the buyer's ``first_coupon``, so that a
+    # holiday that is declared later can't change it. Other deals have 0 here.
+    if first_coupon:
+        return coupon.number >= first_coupon
     # Otherwise use today's calendar. If a new holiday moved the record date back, move a deal that
     # is due on that holiday back too, so that it keeps the coupon.
     is_added = due in ctx.closed.holidays and due not in ctx.genesis.closed.holidays
@@ -249,7 +249,7 @@ def _claim_for_pending(ctx: TxContext, series: Series, coupon: CouponDate) -> No
         instruction = ctx.existing((kinds.DVP, id_))
         due = instruction.settlement_date
         if instruction.status != "ACCEPTED" or (
-            due and not is_cum_coupon(ctx, instruction, due, coupon)
+            due and not is_cum_coupon(ctx, instruction.first_coupon or 0, due, coupon)
         ):
             continue
         lot = instruction.delivery
@@ -279,38 +279,55 @@ def pass_claims_to_buyer(ctx: TxContext, instruction: Instruction) -> None:
     if series is None:  # one currency against another
         return
     for claim in pending:
-        _transfer_coupon(ctx, instruction, Income(ctx, series, claim.number), claim, claim.amount)
-    # A trade that was funded only after a record date has no stored claim for it, so create one.
-    seller, quantity = instruction.delivery.source, instruction.delivery.amount
-    if not due:
-        return
-    for number in _coupons_recorded_since(ctx, series, instruction, due):
-        if all(claim.number != number for claim in pending):
+        income = Income(ctx, series, claim.number)
+        _transfer_coupon(ctx, instruction.legs, income, claim, claim.amount)
+    if due:
+        passed = {claim.number for claim in pending}
+        pass_late_claims(ctx, series, instruction.legs, due, instruction.first_coupon or 0, passed)
+
+
+def pass_late_claims(
+    ctx: TxContext,
+    series: Series,
+    legs: tuple[Lot, Lot],
+    due: date,
+    first_coupon: int = 0,
+    passed: Container[int] = (),
+) -> None:
+    """Give the buyer the coupons recorded since a trade was ``due``, apart from those that have
+    ``passed`` to it already. A trade that was funded only after a record date has no stored claim.
+    ``legs`` are the delivery and the payment; ``is_cum_coupon`` explains ``first_coupon``."""
+    seller, quantity = legs[0].source, legs[0].amount
+    for number in _coupons_recorded_since(ctx, series, first_coupon, due):
+        if number not in passed:
             income = Income(ctx, series, number)
             amount, cover = income.earned_by(quantity), 0
             if not income.is_paid(seller):
                 amount = income.carried_by(seller, quantity)
                 cover = income.transferable(seller) - income.frozen(seller)[0]
-            _transfer_coupon(ctx, instruction, income, MarketClaim(number, amount), cover)
+            _transfer_coupon(ctx, legs, income, MarketClaim(number, amount), cover)
 
 
-def _coupons_recorded_since(ctx: TxContext, series: Series, deal: Deal, due: date) -> Iterator[int]:
+def _coupons_recorded_since(
+    ctx: TxContext, series: Series, first_coupon: int, due: date
+) -> Iterator[int]:
     """Yield the numbers of the coupons that belong to the buyer of a late delivery, and whose
     record dates have passed."""
     upcoming = ctx.get((kinds.UPCOMING, series.id))
     for coupon in schedule(series, ctx.closed):
-        if coupon.record_date < ctx.today() and is_cum_coupon(ctx, deal, due, coupon):
+        if coupon.record_date < ctx.today() and is_cum_coupon(ctx, first_coupon, due, coupon):
             is_open = upcoming is not None and coupon.number >= upcoming.number
             if is_open or ctx.get((kinds.COUPON, series.id, str(coupon.number))) is not None:
                 yield coupon.number
 
 
 def _transfer_coupon(
-    ctx: TxContext, instruction: Instruction, income: Income, claim: MarketClaim, cover: int
+    ctx: TxContext, legs: tuple[Lot, Lot], income: Income, claim: MarketClaim, cover: int
 ) -> None:
     """Give a buyer the coupon it is owed. Up to the amount ``cover`` is moved from the seller's
     unpaid entitlement, and the seller pays the rest in cash."""
-    seller, buyer = instruction.delivery.source, instruction.delivery.target
+    delivery, payment = legs
+    seller, buyer = delivery.source, delivery.target
     moved = 0 if income.is_paid(seller) or income.is_paid(buyer) else min(claim.amount, cover)
     if moved:
         income.change({seller: -moved, buyer: moved})
@@ -320,7 +337,7 @@ def _transfer_coupon(
         # Pay from the account that received the coupon, or else from the sale proceeds.
         payer = income_account(ctx, seller)
         if ctx.balance(payer, income.series.currency).free < rest:
-            payer = instruction.payment.target
+            payer = payment.target
         check_spendable(ctx, payer, income.series.currency, rest, E_FUNDS)
         _pay_claim(ctx, income.series, MarketClaim(claim.number, rest), payer, buyer)
 
@@ -334,7 +351,7 @@ def credit_missed_coupons(
     for coupon in schedule(series, ctx.closed):
         if coupon.record_date >= ctx.today():
             break
-        if not is_cum_coupon(ctx, deal, deal.settlement_date, coupon):
+        if not is_cum_coupon(ctx, deal.first_coupon or 0, deal.settlement_date, coupon):
             continue
         income = Income(ctx, series, coupon.number)
         claim = MarketClaim(coupon.number, income.earned_by(quantity))

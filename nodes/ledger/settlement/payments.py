@@ -11,6 +11,7 @@ authority, or pledged for credit.
 """
 
 from nodes.ledger.compliance.conditions import (
+    FundsCheck,
     check_denomination,
     check_inflow,
     check_spendable,
@@ -22,6 +23,8 @@ from nodes.ledger.compliance.minters import check_may_mint
 from nodes.ledger.context import TxContext
 from nodes.ledger.values.bodies import Body, DealStep, Digest, Leg, Money, Name, OneLeg
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS, E_ROLE, Refused
+from nodes.ledger.values.market_records import Lot
+from nodes.ledger.values.records import Account
 
 __all__ = ["CashBurn", "CashMint", "Transfer"]
 
@@ -112,19 +115,32 @@ def transfer(ctx: TxContext, body: Transfer) -> None:
     # check, any party could spend any other party's money.
     if source.owner != ctx.sender.id:
         raise Refused(E_ROLE, f"{ctx.sender.id} doesn't own {source.id}")
-    target = verified_account(ctx, body.target)
+    lot = Lot(source.id, body.target, asset, amount)
+    check_transfer(ctx, source, lot, _check_free, has_travel_data=body.travel_hash is not None)
+    # One call posts both the debit and the credit, so a transfer can't change the asset's supply.
+    ctx.move(asset, amount, (source.id, "free"), (body.target, "free"))
+
+
+def check_transfer(
+    ctx: TxContext, source: Account, lot: Lot, check_funds: FundsCheck, *, has_travel_data: bool
+) -> None:
+    """Judge a payment out of the verified account ``source``, whether its owner sends it or a
+    contract makes it. A payment that passes is counted towards the payer's limits."""
+    target = verified_account(ctx, lot.target)
     # An exchange whose licence doesn't allow custody must not receive assets, even for customers.
     check_inflow(ctx, target)
     # Securities exist only in multiples of their denomination; cash can have any amount.
-    check_denomination(ctx, asset, amount)
-    # There are no overdrafts. Checking only the free part also keeps the payer from spending what
-    # it has already promised in a trade.
-    check_spendable(ctx, source.id, asset, amount, E_FREE_BAL)
+    check_denomination(ctx, lot.asset, lot.amount)
+    check_funds(ctx, lot)
+    # The travel rule against money laundering: a large payment of cash between exchanges must
+    # identify its payer and payee. The ledger gets only a hash, so that it stores no personal data.
+    check_travel_rule(ctx, source, target, lot.asset, lot.amount, has_travel_data=has_travel_data)
     # A series can restrict who may hold and transfer it. This check also counts the amount towards
     # the payer's transfer limit, or many small transfers could get round that limit.
-    check_transfer_rules(ctx, asset, source, target, amount)
-    # The travel rule against money laundering: a large payment between exchanges must identify its
-    # payer and payee. The ledger gets only a hash, so that it stores no personal data.
-    check_travel_rule(ctx, source, target, asset, amount, body.travel_hash)
-    # One call posts both the debit and the credit, so a transfer can't change the asset's supply.
-    ctx.move(asset, amount, (source.id, "free"), (target.id, "free"))
+    check_transfer_rules(ctx, lot.asset, source, target, lot.amount)
+
+
+def _check_free(ctx: TxContext, lot: Lot) -> None:
+    """There are no overdrafts. Checking only the free part also keeps the payer from spending what
+    it has already promised in a trade."""
+    check_spendable(ctx, lot.source, lot.asset, lot.amount, E_FREE_BAL)

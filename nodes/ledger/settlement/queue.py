@@ -68,7 +68,9 @@ def enqueue(ctx: TxContext, body: PaymentQueue) -> None:
         raise Refused(E_ROLE, f"{ctx.sender.id} doesn't own {source.id}")
     if source.id == target.id:
         raise Refused(E_AMOUNT, "source and target are one account")
-    check_travel_rule(ctx, source, target, lot.asset, lot.amount, body.travel_hash)
+    check_travel_rule(
+        ctx, source, target, lot.asset, lot.amount, has_travel_data=body.travel_hash is not None
+    )
     QueueRules.check_deadline(body.deadline_us, ctx.block.time_us)
     arrival = enter(ctx)
     id_ = body.id or f"{ctx.sender.id}#{ctx.existing((QUEUE, ctx.sender.id)).entered}"

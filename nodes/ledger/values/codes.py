@@ -72,7 +72,10 @@ class Refused(Exception):
     """Raised by a handler to fail its transaction with ``code``. ``detail`` is hashed into the
     receipt, so its wording must never change. Details with amounts use the module ``details``."""
 
-    def __init__(self, code: str, detail: str = "") -> None:
+    def __init__(self, code: str, detail: str = "", party: str = "") -> None:
         super().__init__(code, detail)
         self.code: Final = code
         self.detail: Final = detail
+        self.party: Final = party
+        """The side of a payment or trade that is in the way; empty if neither is, as in a halt. It
+        is the seller for a missing approval, a holding period or a limit per period."""

@@ -7,7 +7,7 @@ are in minor units.
 """
 
 import datetime
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, Literal
 
 import msgspec
@@ -38,6 +38,8 @@ class HeldAmount(msgspec.Struct, frozen=True):
     amount: int
     has_travel_data: bool
     """Whether the call that made the hold carried a hash for the travel rule."""
+    is_cosigned: bool | msgspec.UnsetType = msgspec.UNSET
+    """True for a hold of the ministry whose call the central bank co-signed."""
 
 
 class MovedLeg(msgspec.Struct, frozen=True, array_like=True):
@@ -51,9 +53,13 @@ class MovedLeg(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Movement(msgspec.Struct, frozen=True, array_like=True):
-    """One use of holds. A trade has two legs, the goods first, and any other movement has one."""
+    """One use of holds. A trade has two legs, the goods first, and any other movement has one.
 
-    kind: Literal["reserve", "release", "pay", "trade"]
+    A "claim" follows its trade. It is a coupon that the seller has received, and passes on to the
+    buyer out of its free cash. Its leg names the hold of the securities.
+    """
+
+    kind: Literal["reserve", "release", "pay", "trade", "claim"]
     contract: str
     legs: tuple[MovedLeg, ...]
     settles: int = 0
@@ -74,6 +80,8 @@ class Owed(msgspec.Struct, frozen=True):
     """The last block time at which a payment is on time, unless ``due_on`` is set."""
     due_on: datetime.date | None
     """The last business day on which a payment is on time."""
+    opened_on: datetime.date | msgspec.UnsetType = msgspec.UNSET
+    """From rules version 14: the business day on which the contract stated the debt."""
 
 
 class DebtChange(msgspec.Struct, frozen=True, array_like=True):
@@ -125,3 +133,14 @@ def data_by_name(data: Sequence[tuple[str, str]]) -> dict[str, str]:
 def trades_in(data: Iterable[tuple[str, str]]) -> list[Movement]:
     """The trades that contracts made in a receipt with this ``data``."""
     return [each for each in notes_in(data, MOVEMENT, Movement) if each.kind == "trade"]
+
+
+def changes_of_holds(data: Sequence[tuple[str, str]]) -> Iterator[tuple[tuple[str, str], int]]:
+    """Yield (account, asset) and the change, for each change of a hold in a receipt's ``data``."""
+    for movement in notes_in(data, MOVEMENT, Movement):
+        if movement.kind != "claim":
+            sign = 1 if movement.kind == "reserve" else -1
+            for leg in movement.legs:
+                yield (leg.source, leg.asset), sign * leg.amount
+    for ended in notes_in(data, ENDED_HOLD, EndedHold):
+        yield (ended.account, ended.asset), -ended.amount

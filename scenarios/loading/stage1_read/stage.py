@@ -103,6 +103,7 @@ def read_file(request: LoadRequest) -> Read:
         # Expand at once, so that ``validators=7`` can be followed by ``validators[0].city=...``.
         shorthands.expand_validators(document)
         shorthands.expand_latency(document)
+        shorthands.expand_contracts(document)
     by_hand.read_fault_lines()
     read = Read(request, source, by_hand, tuple(lost_cities), tuple(errors), file_consensus)
     _note_stated_recovery(read)

@@ -19,7 +19,8 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
     body = planning.surroundings.read_call(verb.subject, planning.names)
     if verb.travel_data is not None:
         body = replace(body, travel_hash=travel_hash(verb.travel_data))
-    return [Part(_caller(planning, verb), body)]
+    cosigners = () if verb.cosigner is None else (planning.names.owner(verb.cosigner, "cosigner"),)
+    return [Part(_caller(planning, verb), body, cosigners)]
 
 
 CALL: Final = VerbKind(
@@ -27,7 +28,7 @@ CALL: Final = VerbKind(
     noun="call",
     subject="CALL",
     required=("by",),
-    optional=("reference", "travel_data"),
+    optional=("reference", "travel_data", "cosigner"),
     example="",
     transactions=(Sent(tx.ContractCall),),
     owner=_caller,

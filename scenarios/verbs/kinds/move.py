@@ -8,7 +8,8 @@ are unknown at planning time, so the amounts are placeholders that are filled in
 A move may be incomplete:
 
 - Frozen and reserved amounts stay behind, as does a coupon whose record date has passed. The
-  outcome lists them, and repeating the move fetches them.
+  outcome lists them, and repeating the move fetches them. But a move that the licensor orders ends
+  the holds of contracts, and takes their amounts.
 - A customer whose holdings are all frozen gets no new account. The move fails with ``E_FROZEN``, as
   do later verbs that name this customer, until the move is repeated.
 - A customer keeps sending its transactions through the same *entry nodes* (the setting ``via``).
@@ -25,7 +26,9 @@ from nodes.chain_spec import EntryNodes
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.parties import CUSTODIANS
 from nodes.ledger.instruments.schedule import schedule
-from nodes.ledger.outcomes.custody import MOVE_ORDER, move_hash
+from nodes.ledger.outcomes.custody import move_hash
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.settlement.restraint import MOVE_ORDER
 from scenarios.verbs.custody import Custody
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
 from scenarios.verbs.parts import Part, account_id_error
@@ -47,6 +50,8 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         raise VerbError("by", "expected the licensor; without `by`, the customers act themselves")
     # With `by`, the licensor ("pvara") forces the transfers, and the central bank ("sbp") co-signs.
     cosigners = (names.with_role("sbp"),) if verb.by else ()
+    rules = RuleSet(planning.governance.rules_before(move.at_us))
+    ends_holds = bool(verb.by) and rules.moves_end_holds
     assets, parts = (*names.currencies, *names.series), []
     # These coupons are already owed to the old accounts, but not yet paid.
     today, recorded = surroundings.date_at(move.at_us), []
@@ -76,7 +81,9 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         planned = _planned_sources(sources, custody)
         old_firms = {custodian_of[id_] for id_ in sources} - {move.to}
         nodes = _old_entry_nodes(surroundings.topology.entry_nodes, investor, old_firms, move.to)
-        lane = Lane(investor, accounts, planned, assets, tuple(recorded), target == home, nodes)
+        lane = Lane(
+            investor, accounts, planned, assets, tuple(recorded), target == home, nodes, ends_holds
+        )
         # A repeated move opens the account again, in case the ledger refused that the first time.
         opening = tx.AccountOpen(id=target, owner=investor)
         parts.append(Part(move.to, opening, (investor,), lane=lane))

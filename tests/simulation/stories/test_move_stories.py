@@ -7,7 +7,8 @@ from chainsim.chain.entries import read_chain
 from chainsim.chain.export.beancount import journal
 from chainsim.dashboard.app import App
 from nodes.ledger import transactions as tx
-from nodes.ledger.outcomes.custody import MOVE_ORDER, is_move, move_hash
+from nodes.ledger.outcomes.custody import is_move, move_hash
+from nodes.ledger.settlement.restraint import MOVE_ORDER
 from tests.simulation.stories.event_table import events
 from tests.unit.chain.browse.market import market
 from tests.unit.chain.edits import execute

@@ -11,6 +11,8 @@ import pytest
 from nodes.ledger.compliance import conditions
 from nodes.ledger.contracts import holds
 from nodes.ledger.execution import Ledger
+from nodes.ledger.request_checks import access
+from nodes.ledger.settlement import dvp, payments
 from tests.unit.ledger.contracts.market import TRAVEL_RULE, Market, bonds, cash, market_genesis
 from tests.unit.ledger.support import MILLION
 
@@ -51,6 +53,14 @@ def other_releases(market: Market) -> None:
 
 def ministry_buys(market: Market) -> None:
     market.trade(market.keep(SELLER, bonds(10)), bonds(10), market.keep("mof", cash(9)), cash(9))
+
+
+def ministry_pays(market: Market) -> None:
+    market.pay(market.keep("mof", cash(9), cosigners=["pvara"]), cash(9), "ann")
+
+
+def trades_with_itself(market: Market) -> None:
+    market.trade(market.keep(SELLER, bonds(10)), bonds(10), market.keep(SELLER, cash(9)), cash(9))
 
 
 def left_of_any_contract(ctx, _contract, hold) -> int:
@@ -107,7 +117,7 @@ MUTANTS = {
         {"window_days": 1, "window_limit": MILLION},
     ),
     "skips the travel rule": Mutant(
-        conditions,
+        payments,
         "check_travel_rule",
         skipped,
         pays_cash,
@@ -115,21 +125,34 @@ MUTANTS = {
         {"policies": TRAVEL_RULE},
     ),
     "pays for a suspended exchange": Mutant(
-        conditions,
-        "check_licensed",
+        access,
+        "check_could_send",
         skipped,
         pays(lambda market: market.suspend(SELLER)),
         "authority",
     ),
     "pays to a suspended exchange": Mutant(
-        conditions,
+        payments,
         "check_inflow",
         skipped,
         pays(lambda market: market.suspend("exchange-b")),
         "restraints",
     ),
     "sells the ministry its own debt": Mutant(
-        holds, "check_may_trade", skipped, ministry_buys, "consent"
+        dvp, "check_may_trade", skipped, ministry_buys, "consent"
+    ),
+    "lets the ministry pay alone": Mutant(
+        access, "check_could_send", skipped, ministry_pays, "authority"
+    ),
+    "takes any co-signer for the central bank": Mutant(
+        holds,
+        "_is_cosigned_for_ministry",
+        lambda ctx: bool(ctx.cosigners),
+        ministry_pays,
+        "authority",
+    ),
+    "lets a party trade with itself": Mutant(
+        dvp, "check_agreement", skipped, trades_with_itself, "delivery-versus-payment"
     ),
 }
 

@@ -85,7 +85,7 @@ def edited(*edit: Any) -> Bug:
 
 
 UNPOSTED_PAISA = edited(TxContext, "post", "old.free + delta,", "old.free + delta + 1,")
-UNDELIVERED_BONDS = edited(dvp, "deliver", "for lot in legs:", "for lot in legs[1:]:")
+UNDELIVERED_BONDS = edited(dvp, "exchange", "for lot in legs:", "for lot in legs[1:]:")
 
 
 def mute_after_transfer() -> AbstractContextManager[None]:

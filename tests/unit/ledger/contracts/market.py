@@ -1,5 +1,6 @@
 """A ledger with contracts, and a contract that passes each use of a hold straight on to it."""
 
+from collections.abc import Iterable
 from datetime import date
 from typing import Any
 
@@ -117,7 +118,13 @@ class Market(TracedDesk):
         self.open_day(genesis.first_business_day)
 
     def call(
-        self, sender: str, name: str, /, travel_hash: bytes | None = None, **given: Any
+        self,
+        sender: str,
+        name: str,
+        /,
+        travel_hash: bytes | None = None,
+        cosigners: Iterable[str] = (),
+        **given: Any,
     ) -> Receipt:
         """Execute the call ``contract.method``."""
         contract, method = name.split(".")
@@ -125,7 +132,7 @@ class Market(TracedDesk):
         body = ContractCall(
             contract=contract, method=method, arguments=arguments, travel_hash=travel_hash
         )
-        return self.send(sender, body)
+        return self.send(sender, body, *cosigners)
 
     def result(self, sender: str, name: str, /, **given: Any) -> Any:
         """Execute a call that must succeed, and return its result as plain JSON."""
@@ -135,6 +142,11 @@ class Market(TracedDesk):
 
     def keep(self, owner: str, amount: Money, **more: Any) -> Hold:
         return Hold(**self.result(owner, "keeper.keep", amount=amount, **more))
+
+    def try_to_keep(self, owner: str, amount: Money, **more: Any) -> Hold | None:
+        """Like ``keep``; None if the ledger refuses."""
+        result = dict(self.call(owner, "keeper.keep", amount=amount, **more).data).get(RESULT)
+        return msgspec.json.decode(result, type=Hold) if result else None
 
     def pay(self, hold: Hold, amount: Money, to: str, by: str = "keeper") -> tuple[str, str]:
         """Let a third party make a contract pay. Returns the code, and the party in the way."""

@@ -144,3 +144,14 @@ def test_a_page_of_a_redemption_ends_only_the_holds_of_its_accounts():
     assert ended(market) == {2: bonds(6)}
     market.ok("sbp", "REDEEM", series=BOND, limit=1)
     assert (ended(market), market.alarms()) == ({1: bonds(5), 2: bonds(6)}, {})
+
+
+def test_an_ordered_move_takes_holds_and_leaves_frozen_amounts():
+    market = Market()
+    market.ok("dealer-1", "ACCOUNT_OPEN", "ali", id="ali/new", owner="ali")
+    market.freeze("ali", 100, "PKR")
+    hold = market.keep("ali", cash(200))
+    leg = {"source": "ali/main", "target": "ali/new", "amount": money(900 * MILLION)}
+    market.ok("pvara", "FORCED_TRANSFER", "sbp", **leg, order="move")
+    assert (ended(market), market.parts("ali", "PKR")) == ({hold.number: cash(200)}, (0, 0, 100))
+    assert market.alarms() == {}

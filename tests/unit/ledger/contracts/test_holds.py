@@ -3,6 +3,7 @@
 from decimal import Decimal
 
 import pytest
+from msgspec.structs import replace
 
 from chainsim.contracts import Money
 from nodes.ledger.settlement.contract_calls import ContractCall
@@ -40,9 +41,7 @@ class TestReserving:
         ("sender", "amount", "code"),
         [
             (SELLER, bonds(101), "E_FREE_BAL"),
-            (SELLER, bonds(0), "E_AMOUNT"),
             (SELLER, cash(-1), "E_AMOUNT"),
-            (SELLER, Money(Decimal("0.009"), "PKR"), "E_AMOUNT"),
             (SELLER, Money(50_000, BOND), "E_DENOM"),
             (SELLER, Money(1, "XYZ"), "E_CURRENCY"),
             ("exchange-n", cash(1), "E_LICENCE"),
@@ -70,6 +69,15 @@ class TestReserving:
         restrain(market)
         assert market.call("ali", "keeper.keep", amount=cash(10)).code == code
         assert market.alarms() == {}
+
+    @pytest.mark.parametrize("amount", [cash(0), Money(Decimal("0.009"), "PKR")])
+    def test_an_amount_that_rounds_to_zero_gives_an_empty_hold(self, amount):
+        market = Market()
+        hold = market.keep("ali", amount)
+        assert market.receipts[-1].postings == ()
+        assert market.pay(hold, amount, BUYER) == DONE
+        assert market.pay(hold, Money(Decimal("0.01"), "PKR"), BUYER) == ("E_FUNDS", "ali")
+        assert (market.keep("ali", cash(1)).number, market.alarms()) == (hold.number + 1, {})
 
     def test_no_restraint_stops_a_release(self):
         market = Market()
@@ -193,14 +201,67 @@ class TestTrading:
             ({"max_abroad_e4": 40_000}, ("E_ABROAD", BUYER)),
             ({"max_investors": 0}, ("E_HOLDERS", BUYER)),
             ({"approval": True}, ("E_TOPIC", SELLER)),
-            ({"policies": TRAVEL_RULE}, ("E_TRAVEL", BUYER)),
         ],
     )
     def test_a_rule_blocks_both_legs_and_names_its_side(self, rules, outcome):
         assert self.blocked(ruled(**rules)) == outcome
 
-    def test_the_ministry_does_not_buy_its_own_debt(self):
-        assert self.blocked(Market(), buyer="mof") == ("E_ROLE", "mof")
+    def test_a_party_does_not_trade_with_itself(self):
+        assert self.blocked(Market(), buyer=SELLER) == ("E_ROLE", SELLER)
+
+
+class TestMinistry:
+    @pytest.mark.parametrize(
+        ("cosigners", "outcome"),
+        [([], ("E_ROLE", "mof")), (["pvara"], ("E_ROLE", "mof")), (["sbp"], DONE)],
+    )
+    def test_it_pays_and_buys_its_debt_only_with_the_central_bank(self, cosigners, outcome):
+        market = Market()
+        funds = market.keep("mof", cash(20), cosigners=cosigners)
+        goods = market.keep(SELLER, bonds(20))
+        assert market.pay(funds, cash(2), BUYER) == outcome
+        assert market.trade(goods, bonds(10), funds, cash(9)) == outcome
+        assert market.trade(funds, cash(9), goods, bonds(10)) == outcome, "as the first leg"
+        assert market.alarms() == {}
+
+    def test_it_reserves_and_sells_its_debt_only_with_the_central_bank(self):
+        market = Market()
+        assert market.pay(market.keep(SELLER, bonds(10)), bonds(10), "mof") == DONE
+        assert market.call("mof", "keeper.keep", amount=bonds(10)).code == "E_ROLE"
+        goods = market.keep("mof", bonds(10), cosigners=["sbp"])
+        assert market.trade(goods, bonds(10), market.keep(BUYER, cash(9)), cash(9)) == DONE
+        assert market.alarms() == {}
+
+    def test_a_signature_on_the_call_that_pays_is_not_enough(self):
+        market = Market()
+        terms = {"hold": market.keep("mof", cash(5)), "amount": cash(5), "to": BUYER}
+        outcome = market.result("mof", "keeper.send", cosigners=["sbp"], **terms)
+        assert outcome == ["E_ROLE", "mof"]
+
+    def test_a_hold_that_names_another_owner_is_still_the_ministrys(self):
+        market = Market()
+        forged = replace(market.keep("mof", cash(5)), owner="ali")
+        assert market.pay(forged, cash(5), BUYER) == ("E_ROLE", "mof")
+
+
+# Old version: chains of release 0.20.0 must execute as they did.
+class TestRulesVersion13:
+    @pytest.fixture
+    def market(self) -> Market:
+        return Market(genesis=replace(market_genesis(TRAVEL_RULE), rules_version=13))
+
+    def test_the_ministry_pays_alone_but_never_buys_its_debt(self, market):
+        funds = market.keep("mof", cash(20), cosigners=["sbp"])
+        assert market.pay(market.keep("mof", cash(5)), cash(5), BUYER) == DONE
+        goods = market.keep(SELLER, bonds(10))
+        assert market.trade(goods, bonds(10), funds, cash(9)) == ("E_ROLE", "mof")
+        assert market.alarms() == {}
+
+    def test_a_trade_falls_under_the_travel_rule(self, market):
+        assert TestTrading.blocked(market) == ("E_TRAVEL", BUYER)
+
+    def test_no_hold_is_empty(self, market):
+        assert market.call("ali", "keeper.keep", amount=cash(0)).code == "E_AMOUNT"
 
 
 class TestRefusedCalls:

@@ -84,7 +84,12 @@ def test_money_mixes_with_no_float_plain_number_or_other_asset(mistake):
         mistake()
 
 
-@pytest.mark.parametrize("asset", ["PKR", BOND])
-def test_the_ledger_rounds_money_down_to_its_minor_unit(asset):
-    rounded = Market().contract("keeper").rounded(Money(Decimal("1.999"), asset))
-    assert rounded == Money(Decimal("1.99"), asset)
+@pytest.mark.parametrize(
+    ("amount", "asset", "movable"),
+    [("1.999", "PKR", "1.99"), ("333333.33", BOND, "300000"), ("99999", BOND, "0")],
+)
+def test_money_is_rounded_down_to_what_the_ledger_moves(amount, asset, movable):
+    market = Market()
+    rounded = market.contract("keeper").rounded(Money(Decimal(amount), asset))
+    assert rounded == Money(Decimal(movable), asset)
+    assert market.pay(market.keep("exchange-a", rounded), rounded, "ann") == ("OK", "")

@@ -65,15 +65,15 @@ def leg_of(leg: tx.Leg) -> Leg:
     return Leg(leg.source, leg.target, leg.amount.asset, leg.amount.amount)
 
 
-def claims(books: Books, deal: Trade, income: Iterable[Income]) -> Iterator[Movement]:
+def claims(books: Books, reference: str, income: Iterable[Income]) -> Iterator[Movement]:
     """Yield the *market claims* of a trade: the coupons, net of tax, that its seller received and
     must pass on to the buyer."""
     for claim in income:
-        currency, amount = books.security(deal.series).terms.currency, claim.gross - claim.tax
+        currency, amount = books.security(claim.series).terms.currency, claim.gross - claim.tax
         yield Movement(
             kind="claim",
-            series=deal.series,
-            reference=deal.id,
+            series=claim.series,
+            reference=reference,
             debtor=claim.debited,
             amounts={claim.credited: amount},
             currency=currency,

@@ -100,14 +100,15 @@ class Register:
         # Use the time of execution: a block's timestamp may precede an outage that delayed it.
         self._now_us, self._cash = record.at_us, Cash()
         self._request = request.digest if request else b""
+        body = transaction_body_of(request) if request and (handler or has_notes) else None
         if handler:
-            handler(self, receipt, transaction_body_of(request) if request else None)
+            handler(self, receipt, body)
         if has_notes:
-            self._follow_contracts(receipt)
+            self._follow_contracts(receipt, body)
         for check in self._checks:
             check.compare(record, receipt, self._cash)
 
-    def _follow_contracts(self, receipt: Receipt) -> None:
+    def _follow_contracts(self, receipt: Receipt, body: tx.Body | None) -> None:
         """Record what contracts did in a call, or in answer to a seizure or a redemption."""
         own_legs = self.contracts.own_legs
         known = len(own_legs)
@@ -122,6 +123,9 @@ class Register:
         for leg in (*legs, *own_legs[known:]):
             if leg.asset in self._books.genesis.currencies:
                 self._cash.pay(*leg)
+        if isinstance(body, tx.ContractCall):
+            for claim in deals.claims(self._books, body.contract, self._income(receipt)):
+                self._end(claim)
 
     def _requested_us(self) -> int:
         """The planned time of the request being processed, which may precede its execution."""
@@ -248,7 +252,7 @@ class Register:
                 self._cash.pay(*leg)
                 row = replace(row, goods=replace(row.goods, legs=dict.fromkeys(row.amounts, leg)))
             self._end(self._with_deadline(row))
-            for claim in deals.claims(self._books, trade, self._income(receipt)):
+            for claim in deals.claims(self._books, trade.id, self._income(receipt)):
                 self._end(claim)
 
     def _cancel_trade(self, receipt: Receipt, body: tx.DvpCancel) -> None:
