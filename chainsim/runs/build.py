@@ -8,11 +8,15 @@ Every run takes the same path, whichever command or function asked for it:
 4. *Record*, if the caller wants a run folder (``folder_writing/``).
 """
 
+from __future__ import annotations
+
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from chainsim.checks.base import CheckResult
+from chainsim.checks.safety.contracts import Contracts
 from chainsim.results.figures.follow_up_results import FollowUpResults
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.measurement import Reading
@@ -26,8 +30,12 @@ from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import OnProgress
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder
+from consensus.errors import Nondeterminism
 from nodes.ledger.memo import ExecutionMemo
 from scenarios.schema import Scenario
+
+if TYPE_CHECKING:
+    from chainsim.checks.safety.determinism import Determinism
 
 
 class Simulation(Play):
@@ -37,6 +45,36 @@ class Simulation(Play):
     """The follow-ups that the caller reads; None for those that the scenario asks for."""
     checks_determinism = True
     """Whether the events of an external protocol may be repeated at the end, as a test."""
+    _repeats_calls = False
+
+    def repeat_calls_at_end(self) -> None:
+        """Makes ``finish`` execute the calls of contracts again in another process, as a test. Call
+        this before the run, so that the process can start meanwhile."""
+        if (executed := self._executed_calls()) is not None:
+            from chainsim.runs.repeated_calls.comparison import start_stranger
+
+            self._repeats_calls = True
+            start_stranger(executed)
+
+    def repeat_calls(self) -> None:
+        """Executes the blocks so far in a process with another hash seed and clock. Raises
+        ``Nondeterminism`` if a contract gives another result there, and ``NotRepeated``."""
+        from chainsim.chain.origin import build_origin
+        from chainsim.runs.repeated_calls.comparison import repeat_calls
+
+        self.suite.catch_up()
+        executed = self._executed_calls()
+        assert executed is not None, "the run has contracts"
+        protocol, declared = self.scenario.consensus.protocol, self.context.protocol
+        origin = build_origin(self.genesis, protocol, declared, self.keys.scheme, is_seeded=True)
+        repeat_calls(executed, origin)
+
+    def _executed_calls(self) -> Determinism | None:
+        """The second execution of a chain with contracts; None for any other chain."""
+        if not self.genesis.contracts:
+            return None
+        checks = (check for check in self.suite.checks if isinstance(check, Contracts))
+        return next((check.determinism for check in checks), None)
 
     def run(
         self,
@@ -79,12 +117,16 @@ class Simulation(Play):
             self.world.emit_fault_outcomes()
         closing, last = self.readings(is_concluded=is_concluded)
         result = self.judge(ended, closing, last, progress, baseline=baseline, also=also)
-        if self.session is None or not self.checks_determinism or ended == "interrupted":
+        if not self.checks_determinism or ended == "interrupted":
+            return result
+        is_violated = result.exit_code in (ExitCode.SAFETY, ExitCode.LIVENESS)
+        if self._repeats_calls and (warning := self._test_contracts(must_return=is_violated)):
+            result = replace(result, warnings=(*result.warnings, warning))
+        if self.session is None:
             return result
         # An external protocol may read a clock or draw random numbers. Its seed would then not
         # reproduce this result, and the user must be warned.
         has_failed = any(not check.ok and check.kind != "coverage" for check in result.checks)
-        is_violated = result.exit_code in (ExitCode.SAFETY, ExitCode.LIVENESS)
         warning = self.session.check_determinism(has_failed=has_failed, must_return=is_violated)
         result = replace(result, nondeterminism=warning)
         if is_violated and self.session.seems_diskless:
@@ -92,6 +134,21 @@ class Simulation(Play):
 
             result = replace(result, warnings=(*result.warnings, SEEMS_DISKLESS))
         return result
+
+    def _test_contracts(self, *, must_return: bool) -> str:
+        """Repeats the calls, and returns a warning or "". With ``must_return``, nondeterminism too
+        is only a warning, so that an exception can't hide a violation that the run has found."""
+        from chainsim.support.repetition import NotRepeated
+
+        try:
+            self.repeat_calls()
+        except NotRepeated as reason:
+            return reason.warning("a contract")
+        except Nondeterminism as error:
+            if not must_return:
+                raise
+            return " ".join(str(error).split())
+        return ""
 
     def judge(
         self,

@@ -287,6 +287,7 @@ def replay(
             needs=needs,
             verify_own=verify_own,
         )
+        simulation.repeat_calls_at_end()
         comparison = subscribe_comparison(folder, recorded, recorder)
         cut_us, run_part = recorded.cut_us if recorded else None, None
         if cut_us is not None and cut_us < scenario.duration:

@@ -6,6 +6,7 @@ are noticed.
 """
 
 import sys
+import types
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
@@ -17,6 +18,8 @@ from nodes.ledger.contracts.contract import Contract
 
 _CONTAINERS: Final = (list, dict, set, deque, bytearray)
 _ABSENT: Final = object()
+_LAZY_IMPORTS: Final = getattr(types, "LazyImportType", ())
+"""The class of a name from ``lazy import`` until its first use; Python 3.14 has none."""
 
 type Owner = type | ModuleType
 type Values = Mapping[tuple[Owner, str], object]
@@ -36,11 +39,22 @@ class Variables:
     def changed(self) -> Values:
         """The present value of each variable that differs from its first."""
         present = self._present()
-        return {
-            key: present.get(key, _ABSENT)
-            for key in self._first | present
-            if not _is_same(self._first.get(key, _ABSENT), present.get(key, _ABSENT))
-        }
+        changed = {}
+        for key in self._first | present:
+            first, value = self._first.get(key, _ABSENT), present.get(key, _ABSENT)
+            # A script or a notebook may go on to define and import things while a cluster runs.
+            is_definition = _is_code(value) and (first is _ABSENT or _is_code(first))
+            if not (is_definition or _is_same(first, value)):
+                changed[key] = value
+        return changed
+
+    def changed_names(self) -> list[str]:
+        """The names of the variables that have changed, apart from those of a late import."""
+        return [
+            name
+            for (owner, name), value in self.changed().items()
+            if not (_is_code(value) or isinstance(self._first.get((owner, name)), _LAZY_IMPORTS))
+        ]
 
     @contextmanager
     def as_at_first(self) -> Iterator[None]:
@@ -57,7 +71,7 @@ class Variables:
             (owner, name): value
             for owner in self._owners
             for name, value in vars(owner).items()
-            if not (name.endswith("__") or callable(value) or isinstance(value, ModuleType))
+            if not name.endswith("__")
         }
 
 
@@ -66,6 +80,10 @@ def _copied(values: Values) -> dict[tuple[Owner, str], object]:
         key: copy(value) if isinstance(value, _CONTAINERS) else value
         for key, value in values.items()
     }
+
+
+def _is_code(value: object) -> bool:
+    return callable(value) or isinstance(value, ModuleType)
 
 
 def _is_same(first: object, present: object) -> bool:

@@ -35,10 +35,17 @@ class Reexecution(ChainProperty):
         self._time_us = 0
         self._waiting: dict[int, tuple[Executed, Block]] = {}
         self._determinism: Determinism | None = None
-        if genesis is not None and genesis.contracts:
+        if self._ledger is not None and self._ledger.genesis.contracts:
             from chainsim.checks.safety import determinism
 
-            self._determinism = determinism.Determinism(context, resets=self.resets_variables)
+            self._determinism = determinism.Determinism(
+                context, self._ledger, resets=self.resets_variables
+            )
+
+    @property
+    def determinism(self) -> Determinism | None:
+        """What executes the blocks of a chain with contracts; None for any other chain."""
+        return self._determinism
 
     def on_block(self, record: Executed, block: Block) -> None:
         """Replay blocks in height order, buffering any that are reported early."""
@@ -50,7 +57,7 @@ class Reexecution(ChainProperty):
             if self._determinism is None:
                 outcome = ledger.execute_block(record.sequence, self._time_us, block.batch)
             else:
-                outcome = self._determinism.execute(ledger, self._time_us, block)
+                outcome = self._determinism.execute(block)
             self._time_us = outcome.time_us
             self.after_block(ledger, record, block, self._difference(outcome, block))
 

@@ -445,6 +445,7 @@ class LiveRun:
             self.scenario, recorder, memo=ExecutionMemo(), legacy=self._legacy
         )
         self.simulation.needs = for_summary(self.scenario)
+        self.simulation.repeat_calls_at_end()
         self.simulation.measurement.forks.logs.expect_faults()
         self._follow()
         self.recording.attach(self.simulation)

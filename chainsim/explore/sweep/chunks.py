@@ -16,6 +16,7 @@ from typing import Final
 import msgspec
 
 from chainsim.explore.mutants import planted
+from chainsim.explore.sweep.contract_calls import repeat_calls_of
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.node_lines import NodeLines
@@ -90,8 +91,8 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
     reach: Reach = Reach()
     """How far the runs exercised a user's protocol."""
     determinism_gap: str | None = None
-    """The reason why a user's protocol couldn't be checked for determinism in a new process; empty
-    if it was checked, and None if that wasn't tried."""
+    """The reason why a user's protocol or contract couldn't be checked for determinism in a new
+    process; empty if it was checked, and None if that wasn't tried."""
 
     @property
     def feedback(self) -> Sequence[object]:
@@ -119,6 +120,7 @@ def run_chunk(
     node_lines = NodeLines()
     lists_lines = STRATEGIES[job.strategy].lists_lines
     watch = node_lines.watch(job.base.consensus.protocol) if lists_lines else nullcontext()
+    gap = None
     try:
         with time_limit(limit_s), gc_disabled(), planted(job.mutant), watch, periodic_checkpoints():
             if job.backwards and count == 1:
@@ -126,6 +128,9 @@ def run_chunk(
                 # single seed has no order to reverse, so it gets a preceding run instead.
                 _run_seeds(job, first, count, proposed, ())
             outcomes = _run_seeds(job, first, count, proposed, recorded)
+            if first == job.repeats_calls_in:
+                failure, gap = repeat_calls_of(job.base, first)
+                outcomes[0] = failure or outcomes[0]
     except Abandoned:
         raise Interrupted from None
     busy_ns = wall_clock.cpu_ns() - start_ns + max(0, commands.cpu_ns() - children_ns)
@@ -161,7 +166,7 @@ def run_chunk(
         reach=sum((run.reach for run in outcomes), Reach()).with_lines(node_lines, len(outcomes)),
         transactions=sum(run.transactions for run in outcomes),
         effects=tuple(run.effect_if_passed for run in outcomes if job.goal),
-        determinism_gap=DETERMINISM_GAPS.get(job.base.consensus.protocol),
+        determinism_gap=gap or DETERMINISM_GAPS.get(job.base.consensus.protocol, gap),
     )
 
 

@@ -34,3 +34,5 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
     """The figure to make worst, in a search for the worst attack."""
     max_events: int | None = None
     """The limit on simulated events in each run of a search for the worst attack."""
+    repeats_calls_in: int | None = None
+    """The seed that also tests the determinism of the contracts, in another process."""

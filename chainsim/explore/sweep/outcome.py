@@ -74,6 +74,8 @@ LATE: Final = "late"
 PROPERTY_KINDS: Final = ("safety", "money", "liveness")
 SEVERITY: Final = {"error": 3, "safety": 2, "money": 2, "liveness": 1}
 """Ranks the kinds of violations as their exit codes are ranked."""
+NONDETERMINISM: Final = "nondeterminism"
+"""The category of the error that a contract has given two results for one call."""
 DETAIL: Final = 1000
 """Maximum length of a violation's message, in characters."""
 OTHERS: Final = 3
@@ -392,7 +394,7 @@ def broken(error: Exception, scenario: Scenario) -> Found:
     if isinstance(error, ForeignDigest | ReturnedValue):
         return Found(BROKEN, "error", str(error), category="interface")
     if isinstance(error, Nondeterminism):
-        return Found(BROKEN, "error", str(error)[:DETAIL], category="nondeterminism")
+        return Found(BROKEN, "error", str(error)[:DETAIL], category=NONDETERMINISM)
     # Unlike a protocol, a contract is not the evident subject of a sweep.
     origin, blame = error_origin(error, users_code(scenario)), ""
     if origin and origin.culprit.startswith("contract "):

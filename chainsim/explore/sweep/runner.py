@@ -232,7 +232,7 @@ class _Dispatcher:
         tell: OnProgress | None,
         search: Feedback[Any] | None,
     ) -> None:
-        self._job = job
+        self._job = replace(job, repeats_calls_in=first) if job.base.contracts else job
         self._total = last - first
         self._unreached = (
             {failure.seed: failure for failure in journal.failures(first, last)} if journal else {}

@@ -22,7 +22,7 @@ from chainsim.explore.sweep import determinism
 from chainsim.explore.sweep.chunks import BUCKET
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.failures import Group
-from chainsim.explore.sweep.outcome import ALONE, Unspecified
+from chainsim.explore.sweep.outcome import ALONE, BROKEN, NONDETERMINISM, Unspecified
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.reach_wording import (
     NO_CLAIMS,
@@ -206,7 +206,10 @@ def _hints(group: Group, program: str, flag: str, arguments: str) -> Iterator[Te
         how = f" (run it with{flag})" if flag else how
         yield _copyable_line(f"  smallest: {group.shrunk}{how}")
     elif group.run_dir:
-        yield _copyable_line(f"  {program} shrink {folder}{flag}", "dim")
+        # Shrinking doesn't execute a contract's calls in another process, but a replay does.
+        is_of_contract = (group.check, group.category) == (BROKEN, NONDETERMINISM)
+        command = "replay" if is_of_contract else "shrink"
+        yield _copyable_line(f"  {program} {command} {folder}{flag}", "dim")
     # The second hint. A run of the consensus protocol without a ledger (``ALONE``) is shown by
     # running its shrunk scenario. Other runs are replayed from their folder.
     if group.shrunk and ALONE in group.faults:

@@ -184,6 +184,7 @@ def record(
             else:
                 needs = for_summary(scenario) if needs is None else needs
                 simulation = build(scenario, recorder, memoise=True, further=further, needs=needs)
+                simulation.repeat_calls_at_end()
                 # A full timeline drops its older half, which must not lose the first violation.
                 collector.has_enough = lambda _at_us: bool(simulation.suite.violations())
                 if level == "milestones":  # a report needs the trace, and prefers its messages

@@ -129,6 +129,7 @@ class Stepper:
         scenario = self.recording.whole()
         further = (SPECIFICATION,) if has_specification(scenario) else ()
         self.simulation = build(scenario, recorder, memoise=self._memoise, further=further)
+        self.simulation.repeat_calls_at_end()
         for kind in MILESTONES:
             self.simulation.world.faults.twins.recorder.subscribe(kind, self._on_record)
         self.simulation.measurement.forks.logs.expect_faults()

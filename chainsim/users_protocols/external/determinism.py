@@ -9,15 +9,15 @@ Events and answers are lines of JSON, and an ``ObjectHost`` passes them to the o
 """
 
 import io
-import os
 import subprocess
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from typing import Final
 
-from chainsim.support import stopping
+from chainsim.support import repetition, stopping
 from chainsim.support.guard import timeout_s
+from chainsim.support.repetition import ACTS_DIFFERENTLY, NESTED_VARIABLE, NotRepeated
 from chainsim.support.system import own_python
 from chainsim.support.user_warnings import warn_of_scenario
 from chainsim.users_protocols.external.child import ChildFailure, difference
@@ -29,17 +29,7 @@ from scenarios.support import shell
 Transcript = Sequence[tuple[bytes, bytes]]
 """Each event of a run, with the node's answer."""
 
-NESTED_VARIABLE: Final = "CHAINSIM_REPEATING"
-"""An environment variable that marks the new process. If the user's module runs a scenario when it
-is imported, that run then skips this check, and so doesn't start processes without end."""
 _NOT_IMPORTABLE: Final = "it can't be loaded there. Define the class in a module of its own"
-_ACTS_DIFFERENTLY: Final = (
-    "it acts differently there. Replace any patch by a subclass, and sort the sets in its loops"
-)
-
-
-class _NotRepeated(Exception):
-    """The run couldn't be repeated in a new process. The text is a clause that says why."""
 
 
 def check_in_process(first: ObjectHost, transcript: Transcript) -> None:
@@ -61,19 +51,18 @@ def check_in_new_process(host: ObjectHost, transcript: Transcript) -> str:
     Raises ``ChildFailure`` if the protocol is not deterministic. If the check is impossible, this
     warns and returns the reason; otherwise it returns "".
     """
-    if NESTED_VARIABLE in os.environ or not transcript:
+    if repetition.is_repeating() or not transcript:
         return ""
     try:
         _compare_new_processes(host, transcript)
-    except _NotRepeated as reason:
-        text = f"{host.protocol} was not tested for determinism in a new process, because {reason}"
-        warn_of_scenario(text)
+    except NotRepeated as reason:
+        warn_of_scenario(reason.warning(host.protocol))
         return str(reason)
     return ""
 
 
 def _compare_new_processes(host: ObjectHost, transcript: Transcript) -> None:
-    """Raise ``ChildFailure`` if two new processes disagree, and ``_NotRepeated`` if they agree with
+    """Raise ``ChildFailure`` if two new processes disagree, and ``NotRepeated`` if they agree with
     each other but not with the transcript."""
     lines = [line for line, _ in transcript]
     original = [answer for _, answer in transcript]
@@ -104,7 +93,7 @@ def _compare_new_processes(host: ObjectHost, transcript: Transcript) -> None:
     # also gave its answers.
     for answers in (first, second):
         if len(answers) < len(lines) or not all(map(_is_same, answers, original)):
-            raise _NotRepeated(_ACTS_DIFFERENTLY)
+            raise NotRepeated(ACTS_DIFFERENTLY)
 
 
 def _is_same(answer: bytes, again: bytes) -> bool:
@@ -121,29 +110,28 @@ def _compare(host: ObjectHost, line: bytes, answer: bytes, again: bytes, advice:
 
 def _answers_of_new_process(protocol: str, lines: list[bytes], hash_seed: int) -> list[bytes]:
     """Return a new process's answers to the events ``lines``, up to its first failure. Raises
-    ``_NotRepeated`` if there are none."""
+    ``NotRepeated`` if there are none."""
     if protocol.startswith("__"):  # such as __main__, which is another module in each process
-        raise _NotRepeated(_NOT_IMPORTABLE)
-    variables = {NESTED_VARIABLE: "1", "PYTHONHASHSEED": str(hash_seed)}
+        raise NotRepeated(_NOT_IMPORTABLE)
     try:
         done = subprocess.run(
             [*own_python.PYTHON, "-m", __name__, protocol],
             input=b"\n".join(lines),
             capture_output=True,
-            env=own_python.environment() | variables,
+            env=repetition.environment(hash_seed),
             timeout=min(timeout_s(), stopping.time_left_s()),
             check=False,
         )
     except subprocess.TimeoutExpired:
-        raise _NotRepeated("that took too long. Raise CHAINSIM_EXEC_TIMEOUT") from None
+        raise NotRepeated("that took too long. Raise CHAINSIM_EXEC_TIMEOUT") from None
     except OSError as error:
-        raise _NotRepeated(f"Python did not start: {error}") from None
+        raise NotRepeated(f"Python did not start: {error}") from None
     # The user's code may also write to standard output, so each answer has a prefix.
     prefix = NESTED_VARIABLE.encode()
     printed = done.stdout.split(b"\n")[:-1]
     answers = [line.partition(prefix)[2] for line in printed if prefix in line]
     if not answers:
-        raise _NotRepeated(_NOT_IMPORTABLE)
+        raise NotRepeated(_NOT_IMPORTABLE)
     return answers
 
 

@@ -10,7 +10,6 @@ import msgspec
 from consensus.declaring.lookup import call_users_code
 from consensus.errors import ReturnedValue
 from nodes.ledger.context import TxContext
-from nodes.ledger.contracts.clocks import forbid_clocks
 from nodes.ledger.contracts.contract import MARK, Contract, Mark
 from nodes.ledger.contracts.holds import Hold
 from nodes.ledger.contracts.money import money_of
@@ -68,7 +67,6 @@ class ContractProgram:
         self.kind: Final = kind
         self.id: Final = id_
         self.settings: Final = settings
-        forbid_clocks(kind)
 
     @property
     def code(self) -> str:

@@ -1,9 +1,7 @@
 """A contract with a choice of bugs, each of which strikes at the number 3."""
-# ruff: noqa: TID251, DTZ011
+# ruff: noqa: TID251
 
-import datetime
 import secrets
-import time
 from itertools import cycle
 
 from chainsim.contracts import Contract, Hold, Money, Table, call, figure, invariant
@@ -44,10 +42,6 @@ class Tally(Contract):
                     pass
             case "random":
                 return secrets.randbits(60)
-            case "clock":
-                return int(time.time())
-            case "date":
-                return datetime.date.today().day
             case "class":
                 Tally.calls += 1
                 return Tally.calls

@@ -70,8 +70,6 @@ def test_a_false_invariant_fails_the_kit_and_a_run_of_the_ledger_alone():
     [
         ("exception", ["return n // 0"]),
         ("loop", ["while True:", "pass"]),
-        ("clock", ["return int(time.time())"]),
-        ("date", ["return datetime.date.today()"]),
         ("in-invariant", ['return self.rows["none"]']),
         ("in-figure", ["return len(SUMS)"]),
         ("result", ["@call"]),
