@@ -126,8 +126,12 @@ class Spending:
         return held is not None and held.has_travel_data
 
     def _lot_of(self, leg: Payment) -> Lot:
-        target = holds.usual_account(self._ctx, leg.to, leg.hold.asset)
-        return Lot(leg.hold.account, target, leg.hold.asset, leg.amount)
+        ctx, hold, source = self._ctx, leg.hold, leg.hold.account
+        if not holds.left(ctx, self._contract, hold):
+            # This leg will be refused. The code is that of the account from which the owner would
+            # pay now, which need not be the one that an empty hold names.
+            source = holds.usual_account(ctx, hold.owner, hold.asset, leg.amount)
+        return Lot(source, holds.usual_account(ctx, leg.to, hold.asset), hold.asset, leg.amount)
 
     def _record(self, lots: tuple[Lot, ...]) -> None:
         """Deduct the amounts that have moved from their holds, and note them in the receipt."""

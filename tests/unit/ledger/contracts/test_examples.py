@@ -4,6 +4,7 @@ from datetime import timedelta
 from decimal import Decimal
 
 import pytest
+from msgspec.structs import replace
 
 from chainsim.contracts import Money
 from chainsim.examples.contracts.order_book import OrderBook
@@ -11,6 +12,7 @@ from chainsim.examples.contracts.repo import Repo
 from chainsim.examples.contracts.transfer_fee import TransferFee
 from nodes.ledger.contracts.program import ContractProgram
 from nodes.ledger.values.contract_records import DEBT, DebtChange, notes_in
+from nodes.ledger.values.records import Account
 from tests.unit.ledger.contracts.market import (
     BOND,
     REDEMPTION_DAY,
@@ -20,7 +22,7 @@ from tests.unit.ledger.contracts.market import (
     cash,
     market_genesis,
 )
-from tests.unit.ledger.support import MILLION
+from tests.unit.ledger.support import MILLION, money
 
 BOOK = ContractProgram(OrderBook, "book", {"lot": bonds(1), "currency": "PKR"})
 BATCHES = ContractProgram(OrderBook, "book", {**BOOK.settings, "operator": "sbp"})
@@ -227,6 +229,16 @@ class TestRepo:
         market.time_us += TERM_US
         assert market.call(LENDER, "repo.close_out", name="r").code == code
         assert (market.contract("repo").loans(), market.alarms()) == (1, {})
+
+    def test_nobody_closes_out_while_only_the_borrowers_cash_account_is_frozen(self):
+        genesis, account = market_genesis(), Account(id=f"{BORROWER}/cash", owner=BORROWER)
+        genesis = replace(genesis, accounts=(*genesis.accounts, account))
+        market = with_loan(Market(REPO, genesis=genesis))
+        rest = money(20_000 * MILLION)
+        market.ok(BORROWER, "TRANSFER", source=f"{BORROWER}/main", target=account.id, amount=rest)
+        market.ok("pvara", "FREEZE", account=account.id, order="writ")
+        market.time_us += TERM_US
+        assert market.call(LENDER, "repo.close_out", name="r").code == "E_FROZEN"
 
     def test_a_repayment_waits_out_a_halt_although_the_lender_calls_first_after_it(self):
         market = with_loan(Market(REPO))
