@@ -366,6 +366,7 @@ def _run_and_record(request: Request, source: str, loaded: Scenario) -> RunSumma
     from chainsim.cli.common.progress import estimating, run_progress_callback
     from chainsim.cli.write_and_run import load_options
     from chainsim.runs.folder_writing.recorded import record, run_recorded
+    from chainsim.runs.follow_ups.needs import may_need_baseline
     from scenarios.loading.stage2_convert.load_options import load_end_us
 
     out, level, live = request.out, request.level, request.live
@@ -391,7 +392,7 @@ def _run_and_record(request: Request, source: str, loaded: Scenario) -> RunSumma
     checks = _spec_checks(request, loaded)
     cores = None
     # The second run without faults may use another core.
-    if loaded.expect.compares:  # other runs needn't import multiprocessing
+    if may_need_baseline(loaded):  # other runs needn't import multiprocessing
         from chainsim.runs.paired_runs.paired_run import run_paired, usable_cores
 
         cores = usable_cores()  # must be called before the progress bar starts its thread

@@ -53,6 +53,11 @@ def for_scenario(scenario: Scenario) -> Needs:
     return needs if scenario.expect.beside is None else needs | {"baseline"}
 
 
+def may_need_baseline(scenario: Scenario) -> bool:
+    """Whether a run can need its baseline. With contracts, only the end of the run tells."""
+    return scenario.expect.compares or bool(scenario.contracts and scenario.faults)
+
+
 def for_summary(scenario: Scenario) -> Needs:
     """The follow-ups that a run's summary shows."""
     return for_scenario(scenario) | {"service", "overload", "bottleneck"}

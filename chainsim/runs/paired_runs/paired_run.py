@@ -27,6 +27,7 @@ from chainsim.results.figures.reference import Reference
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.follow_ups.baseline import BaselineSource, run_baseline, undisturbed
+from chainsim.runs.follow_ups.needs import may_need_baseline
 from chainsim.runs.paired_runs.branching import (
     BaselineFile,
     end_as_baseline,
@@ -63,7 +64,9 @@ def run_paired(
 
     ``cores`` comes from ``usable_cores``. No process outlives the call.
     """
-    if not simulation.scenario.expect.compares:
+    scenario = simulation.scenario
+    # A baseline that may not be needed is begun only if it has a core of its own.
+    if not (scenario.expect.compares or (may_need_baseline(scenario) and cores > 1)):
         return simulation.run(progress)
     # A garbage collection would write to, and so copy, every page that the fork shares.
     with gc_disabled(), ExitStack() as resources:

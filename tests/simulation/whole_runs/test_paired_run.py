@@ -27,6 +27,7 @@ from chainsim.users_protocols.external import commands
 from tests.properties.sites import site_market
 from tests.simulation.faults.disturbances import DISTURBANCES
 from tests.simulation.runs import MALLORY
+from tests.simulation.settlements.loans import called, market
 from tests.simulation.studies.screened_day import DAY
 
 pytestmark = pytest.mark.slow
@@ -72,6 +73,12 @@ def branches(monkeypatch, tmp_path):
         return paired_run._branch_us(build(scenario)) > 0
 
     return compare
+
+
+def test_the_baseline_for_a_lost_call_of_a_contract_runs_beside_the_run(branches):
+    send = called(2, "ash", "fee.send(amount='5 USD', to='elm')")
+    scenario = load(market(send, duration="4s", faults=["crash node=ash at=1500ms"]))
+    assert branches(scenario)
 
 
 def steady_with(name):
