@@ -112,7 +112,6 @@ class Repo(Contract):
         """The lender takes a repayment that waits, or else keeps the bonds of an overdue loan."""
         deal = self.find(name)
         self.require(deal.lender == self.sender and deal.debt, "you have no such loan")
-        assert deal.debt
         self.require(self.now > deal.due or self.left(deal.cash), "the loan is not overdue")
         if deal.claim:
             deal = replace(deal, collateral=self.reserve(deal.bonds))
@@ -122,6 +121,7 @@ class Repo(Contract):
         except Blocked as blocked:
             if self.left(deal.cash) or (blocked.code, blocked.party) != ("E_FUNDS", deal.borrower):
                 raise
+            assert deal.debt
             self.write_off(deal.debt)
             self.defaulted[name] = deal
         self.close(name, deal)
