@@ -13,6 +13,7 @@ from chainsim.contracts import Money
 from nodes.ledger.genesis import OpeningBalance, Policies
 from nodes.ledger.values.records import Account
 from tests.cases import sized
+from tests.reach import must_reach, reached
 from tests.unit.ledger.contracts.market import BOND, Market, market_genesis
 from tests.unit.ledger.support import MILLION, money
 
@@ -96,12 +97,17 @@ def leg(source: str, target: str, minor: int, asset: str) -> dict:
 def assert_same_outcome(direct: Market, code: str, contract: Market, outcome: str | None) -> None:
     """``outcome`` is None if the contract could not even reserve. That refusal comes first, so with
     two obstacles its code may name the other one."""
-    assert code != "OK" if outcome is None else outcome == code
+    if outcome is None:
+        assert code != "OK"
+    else:
+        reached("made" if outcome == "OK" else "blocked")
+        assert outcome == code
     assert totals(contract) == totals(direct)
     assert contract.alarms() == {}
 
 
-@settings(max_examples=sized(60, 3000))
+@must_reach(made=5, blocked=3)
+@settings(max_examples=sized(80, 1500))
 @given(st.data(), PARTIES, PARTIES, AMOUNTS, st.sampled_from(ASSETS), st.booleans())
 def test_a_payment_has_the_outcome_of_a_transfer(data, payer, payee, amount, asset, travels):
     direct, contract = data.draw(twin_markets((payer, payee)))
@@ -128,7 +134,8 @@ def sell(market: Market, id_: str, seller: str, buyer: str, **terms) -> str:
     return "OK"
 
 
-@settings(max_examples=sized(60, 3000))
+@must_reach(made=3, blocked=3)
+@settings(max_examples=sized(80, 1500))
 @given(st.data(), PARTIES, PARTIES, AMOUNTS, AMOUNTS, st.sampled_from([BOND, BOND, "USD"]))
 def test_a_trade_has_the_outcome_of_a_sale(data, seller, buyer, quantity, price, asset):
     direct, contract = data.draw(twin_markets((seller, buyer)))

@@ -85,6 +85,9 @@ def read_verb(
     if kind == "configure":
         keys.update(SETTINGS)
     for word in words:
+        if field == "call" and "(" in table[field] and not table[field].endswith(")"):
+            table[field] += f" {word}"  # An argument may have the name of a key, like "to".
+            continue
         key, equals, value = word.partition("=")
         if key == "at":
             raise Refused(

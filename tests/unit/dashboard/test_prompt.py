@@ -183,3 +183,9 @@ def test_configure_completes_its_unused_settings_and_the_leaders() -> None:
 
 def test_a_typed_country_uk_is_gb() -> None:
     assert read_verb("onboard", split_line("ann by bank-a country UK")).country == "GB"
+
+
+def test_a_typed_call_keeps_its_arguments_apart_from_its_signers() -> None:
+    call = "fee.send(amount='5 USD', to='bob', at=3)"
+    verb = read_verb("call", split_line(f"{call} by ministry cosigner central-bank"))
+    assert (verb.call, verb.by, verb.cosigner) == (call, "ministry", "central-bank")
