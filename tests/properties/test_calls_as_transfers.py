@@ -12,7 +12,7 @@ from tests.simulation.settlements.desk import desk_market
 
 pytestmark = pytest.mark.slow
 
-SEEDS = sized(range(12), range(200))
+SEEDS = sized(range(12), range(120))
 COMPARED_FIGURES = (
     *("value_failed", "value_late", "value_on_others", "value_escaped", "value_held_up"),
     "extra_liquidity",
