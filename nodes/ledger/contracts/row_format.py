@@ -7,7 +7,7 @@ stored, and compared with the original. A *path* such as ``row.bids[0].price`` n
 
 import dataclasses
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from copy import copy
 from datetime import datetime, time
 from decimal import Decimal
@@ -139,12 +139,14 @@ def _difference_of_items(written: Any, read: Any) -> Difference | None:
     return None
 
 
-@cache
-def _field_names(kind: type) -> tuple[str, ...]:
+def _find_field_names(kind: type) -> tuple[str, ...]:
     """The fields of a dataclass, a struct or a ``NamedTuple``; none for another type."""
     if dataclasses.is_dataclass(kind):
         return tuple(field.name for field in dataclasses.fields(kind))
     return getattr(kind, "__struct_fields__" if issubclass(kind, msgspec.Struct) else "_fields", ())
+
+
+_field_names: Final[Callable[[type], tuple[str, ...]]] = cache(_find_field_names)
 
 
 def _types_in(info: types.Type, seen: set[type]) -> Iterator[types.Type]:

@@ -15,7 +15,7 @@ from consensus.support.decimals import decimal_context
 type KeyPart = int | Decimal | str | date
 type RowKey = KeyPart | tuple[KeyPart, ...]
 
-SEPARATOR: Final = "\x01"
+_SEPARATOR: Final = "\x01"
 """Stands between the parts of a text or a spelling, and before a spelling. No JSON contains it."""
 _ESCAPES: Final = {"\x00": "\x02a", "\x01": "\x02b", "\x02": "\x02c"}
 """Keeps every character of a text above the separator, and in its order."""
@@ -39,8 +39,8 @@ def key_text(key: RowKey) -> str:
     """Raises ``TypeError`` or ``ValueError`` for a value that can't be a key."""
     if not (isinstance(key, tuple) and key):
         return _part_text(key)
-    text = SEPARATOR.join(map(_part_text, key))
-    return text if len(key) > 1 else text + SEPARATOR  # (1,) is another key than 1.
+    text = _SEPARATOR.join(map(_part_text, key))
+    return text if len(key) > 1 else text + _SEPARATOR  # (1,) is another key than 1.
 
 
 def _part_text(part: object) -> str:
@@ -60,7 +60,7 @@ def spelling_of(key: RowKey) -> str:
     """What must follow a row's JSON for its valid ``key`` to read back as it is; often nothing.
     Raises ``TypeError`` or ``ValueError`` for a key that would still read back as another value."""
     parts = [_part_spelling(part) for part in (key if type(key) is tuple else (key,))]
-    return SEPARATOR + SEPARATOR.join(parts) if any(parts) else ""
+    return _SEPARATOR + _SEPARATOR.join(parts) if any(parts) else ""
 
 
 def _part_spelling(part: object) -> str:
@@ -80,16 +80,16 @@ def _part_spelling(part: object) -> str:
 
 def row_json(entry: str) -> str:
     """The JSON of the row in an entry of the state."""
-    return entry.partition(SEPARATOR)[0]
+    return entry.partition(_SEPARATOR)[0]
 
 
 def key_of(text: str, entry: str) -> RowKey:
     """The key of the state's ``entry`` under the ``text`` that ``key_text`` gave. Without a
     spelling, a whole number is an ``int``."""
-    texts = text.removesuffix(SEPARATOR).split(SEPARATOR)
-    spellings = entry.split(SEPARATOR)[1:] or [""] * len(texts)
+    texts = text.removesuffix(_SEPARATOR).split(_SEPARATOR)
+    spellings = entry.split(_SEPARATOR)[1:] or [""] * len(texts)
     parts = tuple(map(_part_of, texts, spellings))
-    return parts if SEPARATOR in text else parts[0]
+    return parts if _SEPARATOR in text else parts[0]
 
 
 def _part_of(text: str, spelling: str) -> KeyPart:
