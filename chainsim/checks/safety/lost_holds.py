@@ -6,21 +6,16 @@ the end of a block, but none of its contract's rows contains it. The search read
 that a block wrote, which are the block's *changes*.
 """
 
-import re
+import json
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
+from nodes.ledger.contracts.holds import Hold
 from nodes.ledger.store.kinds import CONTRACT_ROW, HOLD, Key
 from nodes.ledger.values.contract_records import HeldAmount
-
-_STRING: Final = r'"(?:[^"\\]|\\.)*"'
-_HOLD: Final = re.compile(
-    rf'\{{"number":(\d+),"owner":{_STRING},"account":{_STRING},"asset":{_STRING}\}}'
-)
-"""Matches a ``Hold`` at any depth of a row's JSON. It can't match within a string, since JSON
-escapes the quotes there."""
+from nodes.ledger.values.row_keys import row_json
 
 type Changes = Mapping[Key, object]
 type Name = tuple[str, int]
@@ -102,6 +97,13 @@ def _open_hold(key: Key, value: object) -> OpenHold | None:
 
 
 def _holds_in(key: Key, entry: object) -> set[Name]:
-    """The holds in the state's entry for a row; none if the row was deleted."""
-    numbers = _HOLD.findall(entry) if isinstance(entry, str) else ()
-    return {(key[1], int(number)) for number in numbers}
+    """The holds at any depth of the state's entry for a row; none if the row was deleted."""
+    names = set()
+
+    def note(fields: dict[str, object]) -> None:
+        if tuple(fields) == Hold.__struct_fields__ and isinstance(fields["number"], int):
+            names.add((key[1], fields["number"]))
+
+    if isinstance(entry, str):
+        json.loads(row_json(entry), object_hook=note)  # The hook sees each object in the row.
+    return names

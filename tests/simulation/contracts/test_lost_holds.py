@@ -48,7 +48,7 @@ class Desk(Contract):
 
     @call
     def keep(self, name: str, hold: Hold) -> None:
-        self.boxes[name] = Box('"}', {"all": [None, hold]})
+        self.boxes[name] = Box(name, {"all": [None, hold]})
 
     def on_hold_ended(self, hold, amount):
         for name, _ in self.boxes.items():
