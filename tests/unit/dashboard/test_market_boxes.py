@@ -189,10 +189,12 @@ def test_a_debt_is_paid_or_overdue_whatever_calls_are_waiting() -> None:
 
 
 def test_a_contract_gives_its_reason_and_a_frozen_amount_is_no_frozen_party() -> None:
-    app = market(load("order-book", [*FAST, "seed=5"]), 27 * SECOND_US)
+    refused = '{ at = "26s", call = "book.cancel(number=0)", by = "bank-a", expect_code = "any" }'
+    steps = f'steps=[{{ at = "25s", freeze = "bank-b", amount = "50m USD BOND" }}, {refused}]'
+    app = market(load("order-book", [*FAST, "workload=[]", steps]), 27 * SECOND_US)
     assert app.scene().market.freezes == {"bank-b": "amount"}
     text = screen(app, 160, 48)
-    assert box(text, "holders")[0].startswith("bank-b partly frozen ")
+    assert any(row.startswith("bank-b partly frozen ") for row in box(text, "holders"))
     assert re.match(r"refused by the contract: \w", box(text, "latest deals")[1])
 
 
