@@ -14,9 +14,13 @@ pytestmark = pytest.mark.slow
 
 SEEDS = sized(range(12), range(120))
 COMPARED_FIGURES = (
-    *("value_failed", "value_late", "value_on_others", "value_escaped", "value_held_up"),
-    "extra_liquidity",
+    "value_failed",
+    "value_late",
+    "value_on_others",
+    "value_escaped",
+    "value_held_up",
 )
+"""``extra_liquidity`` may differ, since cash counts as spent as soon as a contract reserves it."""
 OWN_FIGURES = ("value_unsettled", "obligations_late")
 """Figures that also count what fails in both runs. No run shows the amount of such a call."""
 TROUBLES = ("sender", "network", "frozen meanwhile", "frozen", "escape")
