@@ -7,10 +7,11 @@ as few faults as possible.
 from typing import Final
 
 HEAD: Final = """
-schema = 1
+schema = 6
 name = "by-hand"
 seed = {seed}
 duration = "20s"
+ends_with_work = true
 validators = 4
 
 [consensus]

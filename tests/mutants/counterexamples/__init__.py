@@ -96,10 +96,9 @@ def _only(*kinds: str) -> str:
     return f"explore.kinds={list(kinds)}"
 
 
-def _one_cycle(feature: str, rules_version: int) -> dict[str, object]:
+def _one_cycle(feature: str) -> dict[str, object]:
     """The sweep of a ledger alone, whose market has one life cycle and no near misses."""
     settings = (
-        f"genesis.rules_version={rules_version}",
         f'workload[0].features=["{feature}"]',
         "workload[0].cycles=1",
         "workload[0].near_misses=0",
@@ -110,10 +109,9 @@ def _one_cycle(feature: str, rules_version: int) -> dict[str, object]:
 QBFT = "consensus.protocol=qbft"
 _TWINS = {"base": "explore-twins", "strategy": "twins"}
 _MONEY = {"base": "explore-money"}
-_LIMITS = _one_cycle("limits", rules_version=10)
-_SHORTFALLS = _one_cycle("shortfalls", rules_version=11)
-_HALTS = _one_cycle("halts", rules_version=11)
-_STOPS = _one_cycle("shortfalls", rules_version=12)
+_LIMITS = _one_cycle("limits")
+_SHORTFALLS = _one_cycle("shortfalls")
+_HALTS = _one_cycle("halts")
 _UNJUSTIFIED = {"category": "unjustified-proposal", "settings": (QBFT,)}
 _LOCKED_OUT = {"check": "no-needless-view-change", "strategy": "random"}
 _ATTACKS = (_only(*ATTACKS), "explore.slow_network=0")
@@ -154,7 +152,7 @@ COUNTEREXAMPLES = (
     _mutant(".ledger", 611, check="securities", words="COMMODITY_MINT", **_SHORTFALLS),
     _mutant(".ledger", 612, check="securities", words="in the vault", **_SHORTFALLS),
     _mutant(".ledger", 613, check="restraints", words="DVP_SETTLE", **_HALTS),
-    _mutant(".ledger", 614, check="restraints", words="COMMODITY_REDEEM", **_STOPS),
+    _mutant(".ledger", 614, check="restraints", words="COMMODITY_REDEEM", **_SHORTFALLS),
     _mutant(".conformance", 701, check="liveness", settings=(QBFT,)),
     _mutant(".conformance", 702, check="liveness", settings=(QBFT,)),
     _mutant(".conformance", 703, check=BROKEN, settings=(QBFT,)),

@@ -1,12 +1,14 @@
 """Saves a small failing scenario for each row of ``COUNTEREXAMPLES``.
 
 ``make counterexamples`` searches only for those that are missing, no longer fail with their bug, or
-fail without it. ``ARGS="403 raft-ForgetsVote"`` replaces the named ones.
+fail without it. It first moves saved scenarios to the latest version of the ledger's rules.
+``ARGS="403 raft-ForgetsVote"`` replaces the named ones.
 """
 
 import argparse
 import sys
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 
 from msgspec.structs import replace
 
@@ -14,10 +16,11 @@ from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import planted
 from chainsim.explore.shrink.shrinker import shrink
 from chainsim.explore.sweep.strategies import drawn
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import brief_toml
 from scenarios.schema import Scenario
-from tests.mutants.counterexamples import COUNTEREXAMPLES, Counterexample
+from tests.mutants.counterexamples import COUNTEREXAMPLES, Counterexample, saved
 
 SEEDS = 2000
 SHRINKING_S = 20.0
@@ -48,6 +51,15 @@ def save(row: Counterexample, scenario: Scenario) -> None:
     row.path.write_text(header + brief_toml(plain), encoding="utf-8")
 
 
+def move_to_latest_rules(row: Counterexample) -> None:
+    """Saves a scenario again if it has earlier rules. A missing or invalid one needs a search."""
+    with suppress(ScenarioErrors):
+        scenario = saved(row.name)
+        if scenario.genesis.rules_version != LATEST_RULES:
+            genesis = replace(scenario.genesis, rules_version=LATEST_RULES)
+            save(row, replace(scenario, genesis=genesis))
+
+
 def search(row: Counterexample, scenarios: Iterable[Scenario], shrinking_s: float) -> bool:
     """Shrinks and saves the first valid counterexample; returns whether there is one."""
     for scenario in scenarios:
@@ -70,6 +82,8 @@ def main() -> int:
     names = parser.parse_args().names
     if unknown := [name for name in names if name not in rows]:
         parser.error(f"unknown counterexample {unknown[0]}; expected one of {', '.join(rows)}")
+    for row in COUNTEREXAMPLES:
+        move_to_latest_rules(row)
     failed = False
     for name in names or [name for name, row in rows.items() if not is_valid(row)]:
         found = search(rows[name], sweep(rows[name]), SHRINKING_S)
