@@ -11,7 +11,7 @@ import pytest
 from hypothesis import settings
 
 from consensus.crypto import Ed25519Scheme, _Ed25519Verifier
-from tests.cases import sized
+from tests.cases import off_diagonal, sized
 
 pytest_plugins = [
     "pytester",
@@ -75,12 +75,14 @@ def pytest_collection() -> Generator[None, object, object]:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Deselects the tests that are marked ``acceptance``, except at full size or for an update.
+    """Deselects the tests that are marked ``acceptance``, and the further cases of those marked
+    ``diagonal``, except at full size or for an update.
 
     Long files come first, so that all workers end at about the same time.
     """
     if not sized(config.getoption("--golden-update"), True):
         left_out = {item for item in items if item.get_closest_marker("acceptance")}
+        left_out |= off_diagonal(item for item in items if item.get_closest_marker("diagonal"))
         config.hook.pytest_deselected(items=list(left_out))
         items[:] = [item for item in items if item not in left_out]
     items.sort(key=lambda item: not item.nodeid.removeprefix("tests/").startswith(LONG))

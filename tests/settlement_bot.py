@@ -6,7 +6,7 @@ from typing import Any
 import trio
 
 MARKET = """
-schema = 5
+schema = 6
 name = "market"
 validators = 4
 duration = "120s"

@@ -35,7 +35,10 @@ every_page = pytest.mark.parametrize("page", PAGES, ids=IDS)
 
 UPDATE = "make golden-update regenerates the page; then review the diff"
 
-LONG_COMMANDS = sized(("--vary consensus.",), ())
+LONG_COMMANDS = sized(
+    ("--vary consensus.", "--rate 500,3000", "--set consensus.leaders=", "stress sovereign-week"),
+    (),
+)
 LONG_TABLES = sized(("protocols",), ())
 """Measurements that only ``make golden-update`` and acceptance repeat. A change of the simulation
 also changes the digests on other pages, so it calls for that update."""

@@ -13,8 +13,9 @@ from chainsim.testing import cluster
 pytestmark = pytest.mark.slow
 
 BASE = """
-schema = 1
+schema = 6
 name = "transcript"
+calendar.day = "20s"
 title = "A transcript"
 description = "One transfer after the other, on a network without chance."
 duration = "20s"
@@ -39,6 +40,7 @@ include = "cash"
 
 [[workload]]
 kind = "transfers"
+arrivals = "even"
 rate = "2/s"
 start = "1s"
 stop = "{stop}"

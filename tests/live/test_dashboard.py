@@ -109,7 +109,7 @@ def test_a_saved_interactive_crash_reproduces_the_same_digest(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("size", [(80, 24), (160, 45)])
+@pytest.mark.parametrize("size", [(80, 24), *sized([], [(160, 45)])])
 def test_typed_payments_and_a_split_survive_rewinding_and_saving(
     tmp_path: Path, chainsim: Chainsim, size: tuple[int, int]
 ) -> None:

@@ -9,11 +9,13 @@ from scenarios.loader import load_text
 pytestmark = pytest.mark.slow
 
 SCENARIO = """
-schema = 4
+schema = 6
 name = "real-baseline"
+calendar.day = "20s"
 duration = "60s"
+ends_with_work = true
 validators = 1
-workload = [{ kind = "transfers", rate = "5/s", start = "0s", stop = "1s" }]
+workload = [{ kind = "transfers", arrivals = "even", rate = "5/s", start = "0s", stop = "1s" }]
 faults = [{ kind = "isolate", node = "primary", at = "100ms", for = "10ms" }]
 expect.beside = "undisturbed"
 """

@@ -11,9 +11,10 @@ pytestmark = pytest.mark.slow
 
 STEPS = script(pay("1s", "a", "b"), pay("1100ms", "b", "c"))
 SCENARIO = f"""
-schema = 2
+schema = 6
 name = "real-order"
 duration = "120s"
+ends_with_work = true
 validators = 4
 clients.patience = "60s"
 faults = [{outage("0s", "2s").replace("crash", "isolate")}]

@@ -94,7 +94,7 @@ class _Draws(random.Random):
         else:
             genesis, self.clients = self.genesis(market["genesis"]["series"][0]), DEALERS[:3]
         return {
-            "schema": 1,
+            "schema": 6,
             "name": "figures",
             "seed": seed,
             "duration": _ms(self.duration),
@@ -131,7 +131,11 @@ class _Draws(random.Random):
         for owner in owners:
             accounts += [
                 {"id": f"{owner}/cash", "owner": owner, "balance": ["9000000.00 PKR"]},
-                {"id": f"{owner}/bonds", "owner": owner, "balance": [f"900000000 {series['id']}"]},
+                {
+                    "id": f"{owner}/bonds",
+                    "owner": owner,
+                    "balance": [f"9000000.00 PKR {series['id']}"],
+                },
             ]
         parties = [{"id": it, "role": "dealer", "city": self.choice(CITIES[:2])} for it in owners]
         return {

@@ -125,7 +125,8 @@ def governed_market(seed: int) -> dict:
     ):
         parties.append({"id": id_, "role": role, "balance": ["1000000.00 USD"]})
     load = {"kind": "transfers", "rate": "1/s", "stop": "20s", "between": ["bank/cash", "b2/cash"]}
-    schema, network = draw.pick((5, 6)), draw.pick(({}, {}, {"transport": "tcp"}, {"loss": 0.02}))
+    ends_with_work = draw.pick((True, False))
+    network = draw.pick(({}, {}, {"transport": "tcp"}, {"loss": 0.02}))
     workloads = draw.pick(([], [load], [load | {"ordered": True}]))
     faults = _faults(draw, nodes, at_ms, is_strict=style == "strict")
     is_silent, are_seats_known = faults[-1].get("behaviour") == "silent", True
@@ -135,10 +136,11 @@ def governed_market(seed: int) -> dict:
         if not are_seats_known and ("admit" in step or "expel" in step):
             step["expect_code"] = "any"
     return {
-        "schema": schema,
+        "schema": 6,
         "name": "generated-governance",
         "seed": seed,
         "duration": "5m",
+        "ends_with_work": ends_with_work,
         "calendar": {"start": date(2027, 3, 1), "day": "24h"},
         "consensus": {
             "protocol": ("pbft", "qbft")[seed % 2],

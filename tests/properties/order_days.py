@@ -52,12 +52,10 @@ def attack(behaviour: str, nodes: list[str], *types: str) -> Table:
     }
 
 
-def market(
-    steps: list[Table], faults: list[Table], schema: int = 5, protocol: str = "pbft"
-) -> Table:
+def market(steps: list[Table], faults: list[Table], protocol: str = "pbft") -> Table:
     """The first three minutes of a day of three banks and the exchange elm, each with 9,000 EUR."""
     return {
-        "schema": schema,
+        "schema": 6,
         "name": "order-day",
         "duration": at(180),
         "calendar": {"start": DAY, "day": "24h", "hours": "09:00-17:00"},
@@ -113,8 +111,7 @@ def order_day(seed: int) -> Table:
     faults = [first | {"for": f"{draw.randint(20, 90)}s"}]
     if first in attacks and draw.random() < 0.5:
         faults.append(draw.choice(outages) | {"at": at(draw.randint(21, 90)), "for": "20s"})
-    schema = draw.choice((4, 5, 5))
-    return market(steps, faults, schema, draw.choice(("pbft", "qbft"))) | {"seed": seed}
+    return market(steps, faults, draw.choice(("pbft", "qbft"))) | {"seed": seed}
 
 
 def run(day: Table) -> Trial:
@@ -151,7 +148,7 @@ def examine(seed: int) -> Findings:
     escaped = sum(settled(trial) - settled(run(day | {"faults": [], "expect": {}})))
     if summary.figures["value_escaped"] != escaped:
         broken.append(f"{escaped} escaped, not {summary.figures['value_escaped']}")
-    if day["schema"] == 5 and summary.money.impacts[0].escaped_at_least:
+    if summary.money.impacts[0].escaped_at_least:
         broken.append("a payment waited for an unannounced order")
 
     outages = summary.service.outages()

@@ -39,10 +39,12 @@ def outage(seed: int, protocol: str, length_s: int) -> Table:
     requests = 2 * interval + 2 if kind in FULL_WINDOWS else 1
     load = {"rate": "1/s", "arrivals": "even", "start": "3s", "stop": f"{3 + requests}s"}
     return {
-        "schema": 4,
+        "schema": 6,
         "name": "generated-repairs",
         "seed": seed,
         "duration": f"{10 * length_s + 600}s",  # enough for three more doublings
+        "ends_with_work": True,
+        "calendar": {"day": "20s"},
         "validators": [{"id": id_} for id_ in ids],
         "network": {"latency": {"kind": "constant", "value": f"{draw.between(1, 60)}ms"}},
         "consensus": {

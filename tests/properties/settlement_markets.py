@@ -35,7 +35,7 @@ def market(seed: int) -> Table:
 
 
 def over_long_weekend(found: Table) -> Table:
-    """The same market under schema 3, with three closed days after its first.
+    """The same market with three closed days after its first.
 
     Workloads keep their business days. Faults keep their times, so some fall on the weekend.
     """
@@ -51,7 +51,6 @@ def over_long_weekend(found: Table) -> Table:
         return value
 
     return found | {
-        "schema": 3,
         "calendar": found["calendar"] | {"start": START - timedelta(3)},
         "genesis": found["genesis"] | {"calendar": [START]},
         **{key: moved(found[key], key) for key in ("duration", "workload")},
@@ -77,7 +76,7 @@ def _base(seed: int, draw: Stream, days: int, cash: tuple[int, ...]) -> Table:
     hours = {"hours": "09:00-16:00"} if draw.below(2) else {}
     timeouts = dict.fromkeys(("request_timeout", "view_change_timeout"), "2m")
     return {
-        "schema": 2,
+        "schema": 6,
         "name": "generated-market",
         "seed": seed,
         "duration": f"{days * DAY - 1}m",

@@ -631,7 +631,6 @@ def surveyed_market(seed: int) -> Table:
     """The market of a seed, with the optional features whose turn it is."""
     return site_market(
         seed,
-        schema=4 if seed % 4 < 2 else 6,
         has_verbs=seed % 10 == 4,
         has_outsider=seed % 10 in (3, 4),
         has_view_change=seed % 5 in (1, 4),

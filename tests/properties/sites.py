@@ -23,7 +23,6 @@ STOPPING = ("crash", "crash", "isolate", "partition")
 def site_market(
     seed: int,
     *,
-    schema: int = 4,
     has_verbs: bool = False,
     has_outsider: bool = False,
     has_view_change: bool = False,
@@ -47,7 +46,7 @@ def site_market(
     gateways = [_site(draw, f"gate{number}") for number in range(gateway_count)]
     nodes = [node["id"] for node in (*validators, *gateways)]
     market = {
-        "schema": schema,
+        "schema": 6,
         "name": "generated-sites",
         "seed": seed,
         "duration": f"{CLOSES + 4 * HOUR}m",
@@ -82,8 +81,9 @@ def site_market(
         market["faults"].append(_early_timer(Stream(seed, "sites/fire-timer"), protocol))
     if seed % 2:
         market["expect"]["checks"] = ["tests.own_checks:Bookkeeper"]
-    if seed % 4 < 2:
-        market["genesis"]["rules_version"] = 8 if seed % 16 < 4 else 9
+    if seed % 16 < 2:
+        # Old version: the migration of older files and their rules must meet every feature too.
+        market["schema"], market["genesis"]["rules_version"] = 4, 8
     if seed % 8 == 5:
         market["workload"].append(_admission(Stream(seed, "sites/admission")))
     if seed % 10 == 6 and not has_verbs:  # The holdings of verbs are compared with the verbs alone.
@@ -92,7 +92,6 @@ def site_market(
         _add_verbs(Stream(seed, "sites/verbs"), market)
         if "rules_version" not in market["genesis"]:
             _add_fixings(Stream(seed, "sites/fixings"), market)
-        if market["genesis"].get("rules_version") == 9:
             _add_wheat(Stream(seed, "sites/wheat"), market)
     if seed % 5 == 3 and not has_verbs:
         _add_governance(Stream(seed, "sites/governance"), market)

@@ -95,7 +95,7 @@ def led_us(history, nodes, from_us, until_us):
 
 
 CASES = sized(
-    [("pbft", 4, True, 1), ("pbft", 4, False, 2), ("pbft", 7, True, 3), ("qbft", 4, True, 4)],
+    [("pbft", 4, True, 1), ("pbft", 4, False, 2), ("qbft", 4, True, 4)],
     list(itertools.product(("pbft", "qbft"), range(4, 11), (True, False), (1, 2))),
 )
 

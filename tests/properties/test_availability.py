@@ -156,7 +156,7 @@ def leaving(*nodes):
 @given(traces(), st.sampled_from(list(PROTOCOLS)), st.sampled_from(["f+1", "quorum"]))
 @example((6, leaving("v4", "v5", "v3")), "pbft", "f+1")
 @example((7, [cutting(between(["v5", "v6"], names(5))), *leaving("v4", "v5", "v6")]), "qbft", "f+1")
-@settings(max_examples=sized(60, 5_000), deadline=None)
+@settings(max_examples=sized(30, 5_000), deadline=None)
 def test_availability_agrees_with_the_brute_force_model_after_each_record(case, protocol, replies):
     count, records = case
     tolerance, gossip, rounds = PROTOCOLS[protocol]

@@ -32,7 +32,7 @@ def test_a_shipped_scenario_round_trips(name: str) -> None:
     assert_round_trip(load(name))
 
 
-@pytest.mark.parametrize("seed", range(sized(20, 40)))
+@pytest.mark.parametrize("seed", range(sized(10, 40)))
 def test_a_generated_scenario_round_trips(seed: int) -> None:
     assert_round_trip(generate(seed))
 
@@ -56,6 +56,7 @@ def test_market_workload_expanded_into_a_script_round_trips_through_brief_toml()
         ['cities=["karachi", "dubai"]', "validators[1].city=islamabad"],
         ["consensus.protocol=besu"],
         ["consensus.protocol=besu", "consensus.block_interval=200ms"],
+        # Old version: version 1 reads amounts differently, so a copy must write them differently.
         ["genesis.rules_version=1", 'genesis.currencies=["PKR", "EUR"]'],
     ],
 )

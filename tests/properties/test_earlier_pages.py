@@ -32,7 +32,8 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
 
 
 def market_with_shortfalls(seed: int) -> dict:
-    market = site_market(seed, schema=6, has_shortfalls=True, has_onboarding=True)
+    market = site_market(seed, has_shortfalls=True, has_onboarding=True)
+    market["schema"] = 6
     market["genesis"].pop("rules_version", None)  # halts need recent rules
     del market["expect"]["beside"]  # no page reads the run without faults
     return market
@@ -83,7 +84,7 @@ def without_waits(value: Shown) -> Shown:
     return replace(value, transactions=sent)
 
 
-@pytest.mark.parametrize("seed", sized(range(20), range(200)))
+@pytest.mark.parametrize("seed", sized(range(len(GENERATORS)), range(200)))
 def test_pages_as_of_a_drawn_block_equal_those_of_a_run_that_stops_there(seed, tmp_path):
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")

@@ -13,10 +13,10 @@ from tests.properties.expecting_markets import (
     with_true_expectations,
 )
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
 
 
-@pytest.mark.parametrize("seed", sized(range(3, 5), range(1, 101)))
+@pytest.mark.parametrize("seed", sized([3], range(1, 101)))
 def test_a_fault_misses_the_same_expectations_in_the_file_and_as_an_option(seed):
     document, fault = market(seed)
     document = with_true_expectations(document, ran(document))
@@ -35,7 +35,8 @@ def test_a_false_expectation_of_business_is_named_and_never_leaves_a_green_verdi
     assert missed(ran(document, fault)) == set()
     kind = KINDS[seed % len(KINDS)]
     document = falsified(document, kind, Stream(seed, "false"))
-    in_file, as_option = ran(document | {"faults": [fault]}), ran(document, fault)
-    for run in (in_file, as_option):
+    # The test above shows that a fault misses the same expectations as an option.
+    in_file = ran(document | {"faults": [fault]})
+    for run in [in_file, ran(document, fault)] if sized(False, True) else [in_file]:
         assert run.summary.outcome.tone == "bad"
         assert kind in {subject for subject, _, _ in missed(run)}

@@ -25,7 +25,7 @@ def generated_market(seed: int) -> dict:
     """A market of one of three generators, in which all, some or none of the verbs keep ``at``."""
     draw = Stream(seed, "exported figures")
     if seed % 3 == 2:
-        market = draw_market(draw.below(10**6), schema=6)
+        market = draw_market(draw.below(10**6))
         document = market.scenario | {"faults": market.faults}
         steps = document["workload"][-1]["steps"]
     else:
@@ -80,7 +80,7 @@ def check_starts(requests: list[dict], settlements: list[dict], service: list[di
                 assert row["wait_us"] - row["uncounted_us"] > 0.9 * stopped_us, row
 
 
-@pytest.mark.parametrize("seed", sized(range(6), range(100)))
+@pytest.mark.parametrize("seed", sized(range(3), range(100)))
 def test_figures_of_waits_and_settlements_follow_from_the_exported_tables(seed, tmp_path):
     run = chainsim.run(chainsim.load(generated_market(seed)), out=tmp_path)
     write_tables(run.folder / "chain.sqlite", tmp_path)

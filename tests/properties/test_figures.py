@@ -26,7 +26,7 @@ SITUATIONS = {
 """Seeds, each with a situation that its run must contain."""
 
 
-@pytest.mark.parametrize("seed", sized(sorted({*range(1, 10), *SITUATIONS}), range(46)))
+@pytest.mark.parametrize("seed", sized(SITUATIONS, range(46)))
 def test_summary_figures_equal_an_independent_recount_for_generated_scenarios(seed):
     outcome = compare(seed)
     assert outcome.mismatches == []

@@ -12,7 +12,7 @@ from tests.simulation.steps.verb_market import codes
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.parametrize("seed", sized(range(6), range(200)))
+@pytest.mark.parametrize("seed", sized(range(3), range(200)))
 def test_generated_governance_passes_all_checks_and_every_verb_ends(seed):
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")

@@ -68,10 +68,9 @@ def test_an_issue_succeeds_only_if_its_buyer_gets_the_whole_amount():
     assert {"OK", "E_AMOUNT", "E_CUSTODY"} <= seen.keys()
 
 
-@pytest.mark.parametrize("schema", [5, 6])
-def test_another_firms_order_is_refused_and_not_said_to_have_missed_the_offer(schema):
+def test_another_firms_order_is_refused_and_not_said_to_have_missed_the_offer():
     issue = {"at": "5s", "issue": "1000 USD B0", "to": "ida", "price": 90}
-    run = chainsim.run(market([issue, order(5050, "north", "north/cash")], schema=schema))
+    run = chainsim.run(market([issue, order(5050, "north", "north/cash")]))
     assert (codes(run), holdings(run)["ida/cash", "B0"]) == (["OK"], 1000_00)
     assert "not allowed in the offer: E_CUSTODY" in run.settlements["reason"]
     assert not run.summary.money.missed_bids
@@ -105,6 +104,7 @@ def test_the_kit_says_what_arrived_of_a_shared_offer():
 def test_an_issue_fails_if_its_own_order_lapses_and_another_settles():
     issue = {"at": "5s", "issue": "1000 USD B0", "to": "ida"}
     freeze = {"at": "10s", "freeze": "ida", "wait": False}
+    # Old version: only up to rules version 8 does an issue wait for its settlement, and can lapse.
     run = chainsim.run(market([issue, order(5050, "ivo", "ivo/cash"), freeze], schema=5))
     assert holdings(run)["ivo/cash", "B0"] == 500_00
     assert codes(run) == ["E_FROZEN", "OK"]

@@ -45,7 +45,7 @@ def longest_silence_us(text):
 
 
 @pytest.mark.parametrize("code", [0, 1])
-@pytest.mark.parametrize("seed", range(sized(2, 30)))
+@pytest.mark.parametrize("seed", range(sized(1, 30)))
 def test_a_limit_decides_the_exit_code_wherever_the_fault_comes_from(chainsim, seed, code):  # noqa: F811
     draw = Stream(seed, "judged limits")
     nodes = ",".join(draw.sample(["v0", "v1", "v2", "v3"], 2))

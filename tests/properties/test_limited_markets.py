@@ -17,7 +17,8 @@ pytestmark = pytest.mark.slow
 def judged(seed):
     """The run of a seed's market, and the oracle that has replayed it."""
     market = limited_market(seed)
-    if seed % 2:  # Up to this version, every refusal says how much would have fitted.
+    if seed % 2:
+        # Old version: up to this one, every refusal says how much would have fitted.
         market["genesis"]["rules_version"] = 11
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # Some opening balances are above a limit.

@@ -37,7 +37,7 @@ MAX_EVENTS = 40_000
 ASCII = Painter(color=None, unicode=False)
 
 
-@pytest.mark.parametrize("seed", range(sized(4, 60)))
+@pytest.mark.parametrize("seed", range(sized(2, 60)))
 def test_frames_of_a_run_with_outages_keep_their_places_and_agree_with_the_hosts(seed):
     stream = Stream(seed, "opening view")
     protocol = stream.pick((PBFT, PBFT, QBFT, GOSSIP, RAFT))

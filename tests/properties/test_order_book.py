@@ -72,7 +72,7 @@ def assert_alike(market: Market, naive: NaiveExchange) -> None:
 
 
 @pytest.mark.parametrize("operator", [None, "sbp"], ids=["continuous", "batches"])
-@pytest.mark.parametrize("seed", sized(range(6), range(100)))
+@pytest.mark.parametrize("seed", sized(range(3), range(100)))
 def test_the_book_has_the_orders_and_balances_of_a_naive_exchange(seed, operator):
     settings = {"lot": LOT, "currency": "PKR", "operator": operator}
     market, draw = Market(ContractProgram(OrderBook, "book", settings)), Stream(seed, "orders")

@@ -9,6 +9,7 @@ from chainsim.studies.attack.sequences import WAYS
 from chainsim.studies.attack.treasury_sequences import fix_high_coupon, overpay_colluder
 from chainsim.studies.attack.values import Power
 from nodes.ledger.issuance import offers
+from nodes.ledger.versions import LATEST_RULES
 from tests.cases import sized
 from tests.properties.random_powers import ROLES, effects_of, market, short_queue
 
@@ -62,7 +63,7 @@ def omitted(effects, powers):
     return {effect for effect in effects if powers.isdisjoint(effect.split("|"))}
 
 
-@pytest.mark.parametrize("version", [7, 8, 9])
+@pytest.mark.parametrize("version", [7, LATEST_RULES, *sized([], [8, 9])])
 @pytest.mark.parametrize("who", sized(("licensor", "central-bank", "bank"), (*ROLES, *PAIRS)))
 def test_random_transactions_find_no_power_that_is_omitted(who, version):
     group = tuple(who.split())
@@ -76,10 +77,10 @@ def test_random_transactions_find_no_power_that_is_omitted(who, version):
 def test_random_transactions_notice_a_removed_sequence(monkeypatch, power):
     who, types = WITNESSES[power]
     group = tuple(who.split())
-    complete = reported(8, group)
+    complete = reported(LATEST_RULES, group)
     monkeypatch.delitem(WAYS, power)
-    reduced = reported(8, group)
-    walks = (effects_of(8, group, [seed], types.split()) for seed in range(300))
+    reduced = reported(LATEST_RULES, group)
+    walks = (effects_of(LATEST_RULES, group, [seed], types.split()) for seed in range(300))
     assert any(omitted(effects, reduced) and not omitted(effects, complete) for effects in walks)
 
 
@@ -87,21 +88,24 @@ def test_random_transactions_notice_a_removed_sequence(monkeypatch, power):
 def test_extreme_values_drain_the_treasury(monkeypatch, way):
     who, types = EXTREME_WAYS[way]
     group = tuple(who.split())
-    assert "drain-treasury" in reported(9, group)
+    assert "drain-treasury" in reported(LATEST_RULES, group)
     others = [each for each in WAYS[Power.DRAIN_TREASURY] if each is not way]
     monkeypatch.setitem(WAYS, Power.DRAIN_TREASURY, others)
-    reduced = reported(9, group)
-    walks = (effects_of(9, group, [seed], types.split()) for seed in range(0, 300, 2))
+    reduced = reported(LATEST_RULES, group)
+    walks = (effects_of(LATEST_RULES, group, [seed], types.split()) for seed in range(0, 300, 2))
     assert any("drain-treasury|force-transfer" in omitted(effects, reduced) for effects in walks)
 
 
 @pytest.mark.parametrize("who", ["licensor", "central-bank"])
 def test_one_authority_has_every_power_only_before_version_8(who):
     assert reported(7, [who]) == set(Power)
-    assert reported(8, [who]).isdisjoint({"pause", "force-transfer", "replace-keys"})
+    for version in (8, LATEST_RULES):
+        assert reported(version, [who]).isdisjoint({"pause", "force-transfer", "replace-keys"})
 
 
 def test_a_bank_could_drain_the_treasury_if_a_direct_offer_took_late_orders(monkeypatch):
-    assert "drain-treasury" not in Powers(market(9), ["bank"]).shown
+    assert "drain-treasury" not in Powers(market(LATEST_RULES), ["bank"]).shown
     monkeypatch.setattr(offers, "closing_day", lambda *_: date.max)
-    assert Powers(market(9), ["bank"]).shown["drain-treasury"].steps[-1].type == "SUBSCRIBE"
+    assert (
+        Powers(market(LATEST_RULES), ["bank"]).shown["drain-treasury"].steps[-1].type == "SUBSCRIBE"
+    )

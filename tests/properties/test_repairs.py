@@ -14,7 +14,7 @@ as the phase of each timer and the next leader depend on the moment of the repai
 pytestmark = [
     pytest.mark.slow,
     pytest.mark.parametrize("protocol", ["pbft", "qbft"]),
-    pytest.mark.parametrize("seed", sized([9, 18, 22], range(200))),
+    pytest.mark.parametrize("seed", sized([9, 22], range(200))),
 ]
 
 

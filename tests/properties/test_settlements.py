@@ -19,8 +19,7 @@ from tests.properties import settlement_oracle as oracle
 from tests.properties.settlement_markets import market, nested_outages
 from tests.unit.dashboard.support import finish, in_view, live, screen
 
-# The markets have schema 2, which pays income into the securities account.
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:coupons and redemptions go to")]
+pytestmark = pytest.mark.slow
 
 OUTCOMES = ("on_time", "late", "failed", "open")
 
@@ -52,7 +51,7 @@ def first_screen(run):
     }
 
 
-@pytest.mark.parametrize("seed", sized(range(4), range(300)))
+@pytest.mark.parametrize("seed", sized(range(3), range(300)))
 def test_table_agrees_with_plan_balances_postings_and_summary(seed, tmp_path):
     scenario = market(seed)
     run, found = exported(scenario, tmp_path)

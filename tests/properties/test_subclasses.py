@@ -105,13 +105,17 @@ def test_a_recording_subclass_sees_every_message_and_gives_the_same_chain(
 
 
 HOUR = """
-schema = 3
+schema = 6
 name = "hour"
+calendar.day = "20s"
 duration = "1h"
+ends_with_work = true
 validators = 4
 genesis.include = "cash"
 consensus.signatures = "fast"
-workload = [{ kind = "transfers", rate = "1/s", start = "15010ms", stop = "16s" }]
+workload = [
+  { kind = "transfers", arrivals = "even", rate = "1/s", start = "15010ms", stop = "16s" },
+]
 """
 
 

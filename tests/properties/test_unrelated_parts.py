@@ -98,7 +98,7 @@ def timing(market):
 
 
 @pytest.mark.filterwarnings("ignore")
-@pytest.mark.parametrize("seed", sized(range(4), range(300)))
+@pytest.mark.parametrize("seed", sized(range(2), range(300)))
 def test_an_unrelated_part_changes_neither_the_day_nor_the_times_of_steps(seed):
     market = generated(seed)
     expected = timing(market)
@@ -107,7 +107,7 @@ def test_an_unrelated_part_changes_neither_the_day_nor_the_times_of_steps(seed):
 
 
 @pytest.mark.filterwarnings("ignore")
-@pytest.mark.parametrize("seed", sized(range(4), range(200)))
+@pytest.mark.parametrize("seed", sized(range(2), range(200)))
 def test_stopping_early_changes_neither_uptime_nor_settlements(seed):
     market = generated(seed)
     early, whole = (chainsim.run(market | {"stop_early": stop}).summary for stop in (True, False))

@@ -12,11 +12,10 @@ from tests.properties.verb_markets import breaches, draw_market, observe
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.parametrize("schema", [5, 6])
-def test_generated_markets_end_alike_with_and_without_short_faults(schema):
+def test_generated_markets_end_alike_with_and_without_short_faults():
     codes, problems = Counter(), {}
     for seed in sized(range(1, 13), range(1, 201)):  # Twelve have each style under each protocol.
-        outcomes, problems[seed] = breaches(draw_market(seed, schema))
+        outcomes, problems[seed] = breaches(draw_market(seed))
         codes.update(outcomes)
     assert {seed: found for seed, found in problems.items() if found} == {}
     assert {"OK", "E_PAUSED", "E_FUNDS", "E_CAP", "E_FREE_BAL"} <= codes.keys()

@@ -40,7 +40,8 @@ RULED: Series = replace(
 )
 START = replace(
     GENESIS,
-    rules_version=1,  # the naive ledger is a second implementation of these rules
+    # Old version: the naive ledger is a second implementation of these rules.
+    rules_version=1,
     first_business_day=FIRST,
     parties=tuple(replace(p, country="AE") if p.id == "dealer-2" else p for p in GENESIS.parties),
     series=(BOND, SHORT, RULED),

@@ -150,7 +150,7 @@ class Market(NamedTuple):
     faults: list[dict]
 
 
-def draw_market(seed: int, schema: int = 5) -> Market:
+def draw_market(seed: int) -> Market:
     """The market of a seed. Protocols and styles take turns."""
     draw, style = Stream(seed, "verb markets"), STYLES[seed % len(STYLES)]
     verbs, times_s, script = _draw_verbs(draw, style), [10], []
@@ -181,7 +181,7 @@ def draw_market(seed: int, schema: int = 5) -> Market:
         for number, verb in enumerate(verbs)
     ]
     scenario = {
-        "schema": schema,
+        "schema": 6,
         "name": f"verbs-{seed}",
         "seed": seed,
         "validators": 4,

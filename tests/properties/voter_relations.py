@@ -25,14 +25,16 @@ from tests.unit.report.conftest import recorded
 
 END_US = 6_000_000
 NETWORK = """
-schema = 4
+schema = 6
 name = "voters"
+calendar.day = "20s"
 seed = {seed}
 duration = "6s"
+ends_with_work = true
 validators = {size}
 observers = [{observers}]
 network.latency = {{ kind = "uniform", low = "2ms", high = "9ms" }}
-workload = [{{ kind = "transfers", rate = "4/s", stop = "5900ms" }}]
+workload = [{{ kind = "transfers", arrivals = "even", rate = "4/s", stop = "5900ms" }}]
 faults = [{faults}]
 expect = {{ safety = "ignore" }}
 

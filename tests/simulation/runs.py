@@ -11,8 +11,9 @@ from nodes.ledger.values.records import BalanceKey
 from scenarios.loader import load_text
 
 BASE = """
-schema = 1
+schema = 6
 name = "small"
+calendar.day = "20s"
 duration = "60s"
 validators = {n}
 
@@ -33,6 +34,7 @@ include = "cash"
 
 [[workload]]
 kind = "transfers"
+arrivals = "even"
 rate = "20/s"
 start = "500ms"
 stop = "2500ms"
@@ -41,6 +43,7 @@ stop = "2500ms"
 LATER = """
 [[workload]]
 kind = "transfers"
+arrivals = "even"
 rate = "8/s"
 start = "10s"
 stop = "11500ms"

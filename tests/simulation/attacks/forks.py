@@ -4,13 +4,16 @@ from scenarios.loader import load_text
 from scenarios.schema import Scenario
 
 BASE = """
-schema = 4
+schema = 6
 name = "forked"
+calendar.day = "20s"
 duration = "{duration}"
 validators = {n}
 genesis.include = "cash"
 network.latency = {{ kind = "constant", value = "10ms" }}
-workload = [{{ kind = "transfers", rate = "5/s", start = "500ms", stop = "{stop}" }}]
+workload = [
+  {{ kind = "transfers", arrivals = "even", rate = "5/s", start = "500ms", stop = "{stop}" }},
+]
 expect = {{ safety = "ignore", liveness = "ignore" }}
 faults = [{faults}]
 

@@ -7,6 +7,7 @@ from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.runs.build import build
+from tests.cases import sized
 from tests.simulation.faults.two_sites import SECOND, run, scenario
 from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import live, note, screen, until
@@ -43,7 +44,7 @@ def check(summary, name):
 
 @pytest.mark.parametrize(
     ("protocol", "behaviour", "count"),
-    [("pbft", "censor", 3), ("pbft", "veto", 2), ("qbft", "veto", 2)],
+    [("pbft", "censor", 3), ("qbft", "veto", 2), *sized([], [("pbft", "veto", 2)])],
 )
 def test_one_request_that_is_kept_out_is_neither_an_outage_nor_a_loss(protocol, behaviour, count):
     summary = run(*settings(protocol), faults=attack(behaviour, count))

@@ -41,12 +41,18 @@ RIGHT = [
 CRASH = '\n[[faults]]\nkind = "crash"\nnode = "{node}"\nat = "1s"\nfor = "2s"\n'
 
 
+def by_chance(behaviour: str, node: str, chance: float) -> str:
+    """A Byzantine fault that acts with this chance, if its behaviour has that option."""
+    has_chance = behaviour != "twins" and "chance" in BEHAVIOURS[behaviour].OPTIONS
+    return byzantine(behaviour, node, f"chance = {chance}" if has_chance else "")
+
+
 @pytest.mark.parametrize(("behaviour", "node", "n", "seed"), RIGHT)
 def test_the_correct_protocol_survives_each_behaviour_combined_with_a_crash(
     behaviour: str, node: str, n: int, seed: int
 ) -> None:
     crash = CRASH.format(node="v1" if node == "v0" else "v0")
-    run = Run(byzantine(behaviour, node, "chance = 0.5") + crash, n=n, seed=seed)
+    run = Run(by_chance(behaviour, node, 0.5) + crash, n=n, seed=seed)
     assert run.result.exit_code == ExitCode.OK, run.why()
     assert set(run.proven()) <= {node}
     assert run.result.metrics["transactions_final"] == 40
@@ -78,7 +84,7 @@ def test_a_validator_that_sends_conflicting_messages_is_proven_guilty(behaviour:
 )
 def test_behaviours_without_conflicting_signatures_yield_no_evidence(behaviour: str) -> None:
     node = "v0" if BEHAVIOURS[behaviour].AS_PRIMARY else "v2"
-    assert Run(byzantine(behaviour, node, "chance = 1.0"), settings=BRIEF).proven() == {}
+    assert Run(by_chance(behaviour, node, 1.0), settings=BRIEF).proven() == {}
 
 
 def test_twins_sign_conflicting_messages_without_breaking_a_check() -> None:

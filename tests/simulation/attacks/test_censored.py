@@ -9,7 +9,7 @@ from scenarios.loader import load_text
 
 pytestmark = pytest.mark.slow
 
-TEXT = """schema = 3
+TEXT = """schema = 6
 name = "censored"
 duration = "20s"
 validators = 4

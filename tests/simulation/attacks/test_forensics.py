@@ -120,6 +120,7 @@ def test_two_colluders_among_four_are_convicted_by_evidence_that_verifies() -> N
     assert all(it is not None and judge(it, found.origin.scheme).holds for it in files)
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize(("n", "seed"), sized(RUNS[:1], RUNS))
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(

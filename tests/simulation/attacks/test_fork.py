@@ -11,6 +11,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed
 from scenarios.loader import load
 from scenarios.schema import Scenario
+from tests.cases import sized
 from tests.properties.fork_relations import Ledgers, judge_fork
 from tests.simulation.attacks.forks import conspiracy, forgetting, forked
 
@@ -70,7 +71,7 @@ def test_the_bill_of_fork_bond_belongs_to_elm_at_the_ministry_and_to_oak_at_the_
     assert owners == {("ministry",): "elm", ("central-bank",): "oak"}
 
 
-@BOTH
+@pytest.mark.parametrize("protocol", sized(["pbft"], ["pbft", "qbft"]))
 def test_three_branches_are_compared_at_the_height_of_the_shortest(protocol: str) -> None:
     faults = forgetting(["v0", *HELPERS], [["v4"], ["v5"], ["v6"]])
     _, fork = judged(forked(faults, f"consensus.protocol={protocol}", n=7, stop_s=7))

@@ -96,7 +96,7 @@ def test_ordered_malformed_requests_fail_with_e_schema() -> None:
     assert set(codes) == {"E_SCHEMA"}
 
 
-@pytest.mark.parametrize("to", ["", 'receivers = ["v3"]', 'receivers = ["v1", "v2"]'])
+@pytest.mark.parametrize("to", ['receivers = ["v3"]', *sized([], ["", 'receivers = ["v1", "v2"]'])])
 def test_a_request_sent_to_only_some_validators_is_executed(to: str) -> None:
     run = attacked("partial-send", f'rate = "50/s"\n{to}')
     assert run.receipts("mallory") == {"OK": 50}

@@ -13,12 +13,13 @@ from tests.mutants.edits import table
 pytestmark = pytest.mark.slow
 
 SCENARIO = """
-schema = 4
+schema = 6
 name = "evidence"
+calendar.day = "20s"
 duration = "3s"
 validators = 4
 consensus = {{ protocol = "{protocol}", signatures = "fast", checkpoint_interval = 2, window = 4 }}
-workload = [{{ kind = "transfers", rate = "5/s", stop = "2s" }}]
+workload = [{{ kind = "transfers", arrivals = "even", rate = "5/s", stop = "2s" }}]
 faults = [{faults}]
 """
 BOTH_PROPOSALS = (

@@ -28,12 +28,15 @@ BARE = 'kind = "outsider", at = "1s"'
 
 def scenario(protocol, *faults, more="", validators=4, start=1):
     return load_text(f"""
-schema = 5
+schema = 6
 name = "outsider"
+calendar.day = "20s"
 duration = "{start + 30}s"
 validators = {validators}
 consensus = {{ protocol = "{protocol}", signatures = "fast", checkpoint_interval = 2, window = 4 }}
-workload = [{{ kind = "transfers", rate = "4/s", start = "{start}s", stop = "{start + 3}s" }}]
+workload = [
+  {{ kind="transfers", arrivals="even", rate="4/s", start="{start}s", stop="{start + 3}s" }},
+]
 faults = [{", ".join(f"{{ {fault} }}" for fault in faults)}]
 {more}""")
 
@@ -141,6 +144,7 @@ HONEST = {
 }
 
 
+@pytest.mark.diagonal
 @both
 @pytest.mark.parametrize("name", HONEST)
 def test_runs_without_forgeries_count_none_even_at_a_lagging_receiver(protocol, name):
@@ -176,6 +180,7 @@ def test_run_of_an_earlier_release_has_no_counts():
 FORMER = 'kind = "outsider", impersonates = "former-keys", at = "1s"'
 
 
+@pytest.mark.diagonal
 @both
 @pytest.mark.parametrize(
     ("change", "reason"), [("remove-validator", "not-a-member"), ("rotate-key", "bad-signature")]

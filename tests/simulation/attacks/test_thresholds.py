@@ -6,7 +6,9 @@ import chainsim
 import consensus.types
 from chainsim.results.figures.validators.coalitions import Goal, attack_thresholds
 from nodes.chain_spec import Clients
+from tests.cases import sized
 from tests.simulation.attacks.thresholds import (
+    THRESHOLDS,
     Attempt,
     attempts,
     document_of,
@@ -32,7 +34,13 @@ def is_hard(attempt):
     return (attempt.placement == "first") == (attempt.expected == "impossible")
 
 
-SAMPLE = [attempt for attempt in attempts(1) if attempt.n == 5 and is_hard(attempt)]
+def is_sampled(attempt):
+    """Below full size, the protocols take turns by goal."""
+    turn = list(THRESHOLDS).index(attempt.goal) % 2
+    return sized(attempt.protocol == ("pbft", "qbft")[turn], True)
+
+
+SAMPLE = [it for it in attempts(1) if it.n == 5 and is_hard(it) and is_sampled(it)]
 
 
 @pytest.mark.parametrize("attempt", SAMPLE, ids=lambda attempt: "-".join(map(str, attempt)))
@@ -43,6 +51,8 @@ def test_what_is_certain_succeeds_and_what_is_impossible_fails(attempt):
 @pytest.mark.parametrize("goal", GOALS)
 def test_chainsims_arithmetic_gives_the_literal_thresholds(goal):
     for attempt in attempts(1):
+        if attempt.n > sized(7, attempt.n):
+            continue
         if attempt.goal == goal and attempt.protocol == "pbft" and is_hard(attempt):
             scenario = chainsim.load(document_of(attempt))
             answer = attack_thresholds(scenario, attempt.n)[GOALS[goal]].prospect(attempt.count)
@@ -71,6 +81,7 @@ def test_a_coalition_takes_the_lead_of_an_idle_network_as_soon_as_its_fault_begi
     assert succeeds(Attempt("spend-twice", "pbft", 6, 2, "scattered"), late)
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("goal", ["veto-one", "spend-twice"])
 @pytest.mark.parametrize("option", [("early_round_change", False), ("gossip", True)])
 def test_members_that_no_quorum_can_spare_win_under_besus_rules(goal, option):

@@ -100,7 +100,7 @@ def document_of(attempt: Attempt) -> dict[str, Any]:
     if goal == "fake-entry":
         parties[0]["via"] = [members[0]]
     return {
-        "schema": 4,
+        "schema": 6,
         "name": "threshold",
         "seed": attempt.seed,
         "duration": "10m",

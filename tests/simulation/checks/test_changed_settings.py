@@ -49,6 +49,7 @@ def edited(*edit):
     return table(1, [("", "", (edit,))])[1].apply()
 
 
+@pytest.mark.diagonal
 @PROTOCOLS
 @pytest.mark.parametrize(
     ("first", "change"),

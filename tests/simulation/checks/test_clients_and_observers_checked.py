@@ -17,12 +17,13 @@ from scenarios.loader import load_text
 pytestmark = pytest.mark.slow
 
 SCENARIO = """
-schema = 1
+schema = 6
 name = "checked"
+calendar.day = "20s"
 duration = "4s"
 validators = 4
 observers = [{ id = "watcher", light = true, watch = ["dealer-a", "dealer-a/cash"] }]
-workload = [{ kind = "transfers", rate = "10/s", start = "100ms", stop = "2s" }]
+workload = [{ kind = "transfers", arrivals = "even", rate = "10/s", start = "100ms", stop = "2s" }]
 network.latency = { kind = "constant", value = "10ms" }
 [consensus]
 signatures = "fast"

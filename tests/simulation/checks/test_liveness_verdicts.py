@@ -24,12 +24,15 @@ def scenario_of(
     extra="", protocol="pbft", faults="", rate="1/s", stop="7s", duration="2m", status="1s"
 ):
     text = f"""
-    schema = 1
+    schema = 6
     name = "case"
+    calendar.day = "20s"
     duration = "{duration}"
     validators = 4
     consensus = {{ protocol = "{protocol}", signatures = "fast", status_interval = "{status}" }}
-    workload = [{{ kind = "transfers", rate = "{rate}", start = "1s", stop = "{stop}" }}]
+    workload = [
+      {{ kind = "transfers", arrivals = "even", rate = "{rate}", start = "1s", stop = "{stop}" }},
+    ]
     faults = [{faults}]
     {extra}
     """
@@ -122,6 +125,7 @@ def test_many_missed_expect_within_deadlines_do_not_hide_another_liveness_findin
 SCARCE = {"CPU": 'cpu.execute = "400ms"', "link": 'network.bandwidth = "48kbit"'}
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("resource", SCARCE)
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_overload_names_the_saturated_resource_and_passes(protocol, resource):

@@ -373,6 +373,7 @@ def test_correct_override_passes(monkeypatch, protocol, plan):
     assert findings_after_view_change(protocol) == []
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("protocol", [PbftVariant, QbftVariant])
 @pytest.mark.parametrize("override", [changes_nothing, discards_stale, batches_sends])
 def test_correct_override_passes_under_drawn_faults(monkeypatch, protocol, override):

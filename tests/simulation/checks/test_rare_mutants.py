@@ -11,8 +11,9 @@ from scenarios.schema import Scenario
 pytestmark = pytest.mark.slow
 
 BASE = """
-schema = 1
+schema = 6
 name = "rare"
+calendar.day = "20s"
 seed = 1
 duration = "20s"
 validators = 4
@@ -33,6 +34,7 @@ fsync = "1ms"
 include = "cash"
 [[workload]]
 kind = "transfers"
+arrivals = "even"
 rate = "80/s"
 start = "50ms"
 stop = "100ms"

@@ -6,8 +6,9 @@ from scenarios.loader import load_text
 from scenarios.schema import Scenario
 
 SCENARIO = """
-schema = 1
+schema = 6
 name = "elections"
+calendar.day = "20s"
 duration = "8s"
 validators = {n}
 [consensus]
@@ -22,6 +23,7 @@ latency = {{ kind = "constant", value = "{latency}" }}
 include = "cash"
 [[workload]]
 kind = "transfers"
+arrivals = "even"
 rate = "2/s"
 start = "1s"
 stop = "5s"

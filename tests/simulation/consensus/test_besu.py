@@ -14,11 +14,12 @@ from tests.cases import sized
 
 SECOND = 1_000_000
 BASE = """
-schema = 1
+schema = 6
 name = "case"
+calendar.day = "20s"
 duration = "20m"
 validators = 4
-workload = [{ kind = "transfers", rate = "1/s", start = "1s", stop = "7s" }]
+workload = [{ kind = "transfers", arrivals = "even", rate = "1/s", start = "1s", stop = "7s" }]
 consensus = { protocol = "besu", signatures = "fast" }
 """
 BOTH_RETURN = '{kind="crash", nodes=["v2","v3"], at="5.5s", for="5m"}'
@@ -168,7 +169,7 @@ def test_early_round_change_without_resending_waits_for_the_end_of_the_round():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("transport", [[], ["network.transport=tcp"]])
+@pytest.mark.parametrize("transport", [[], *sized([], [["network.transport=tcp"]])])
 def test_outage_outlasts_a_healed_partition_until_the_next_round_begins(transport):
     settings = (
         "consensus.besu={blockperiodseconds=3, requesttimeoutseconds=6}",

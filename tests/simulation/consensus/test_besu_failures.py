@@ -17,11 +17,12 @@ pytestmark = pytest.mark.slow
 
 SECOND = 1_000_000
 BASE = """
-schema = 1
+schema = 6
 name = "case"
+calendar.day = "20s"
 duration = "100s"
 validators = 4
-workload = [{ kind = "transfers", rate = "1/s", start = "1s", stop = "40s" }]
+workload = [{ kind = "transfers", arrivals = "even", rate = "1/s", start = "1s", stop = "40s" }]
 network = { transport = "tcp", latency = { kind = "constant", value = "5ms" }, jitter = 0.0 }
 [consensus]
 protocol = "besu"

@@ -10,12 +10,13 @@ from tests.unit.dashboard.support import live, note, screen, until
 pytestmark = pytest.mark.slow
 
 TEXT = """
-schema = 2
+schema = 6
 name = "slow-disks"
+calendar.day = "20s"
 duration = "40s"
 validators = 3
 consensus = { protocol = "raft", signatures = "fast" }
-workload = [{ kind = "requests", rate = "1/s", start = "1s", stop = "10s" }]
+workload = [{ kind = "requests", arrivals = "even", rate = "1/s", start = "1s", stop = "10s" }]
 faults = [
   { kind = "slow-fsync", nodes = ["v0", "v1", "v2"], factor = 1000, at = "5s", for = "20s" },
 ]

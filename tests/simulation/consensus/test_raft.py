@@ -20,8 +20,9 @@ from tests.properties.generated import run
 
 RAFT = ("consensus.protocol=raft", "consensus.signatures=fast")
 QUIET = """
-schema = 2
+schema = 6
 name = "quiet"
+calendar.day = "20s"
 duration = "5m"
 validators = 3
 [network]
@@ -29,6 +30,7 @@ latency = { kind = "constant", value = "10ms" }
 jitter = 0.0
 [[workload]]
 kind = "transfers"
+arrivals = "even"
 rate = "30/h"
 start = "1s"
 stop = "4m"

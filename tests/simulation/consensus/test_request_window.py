@@ -9,11 +9,12 @@ from chainsim.runs.follow_ups.loads.bottleneck import by_trial
 from scenarios.loader import load_text
 
 SLOW_MEMBER = """
-schema = 1
+schema = 6
 name = "case"
+calendar.day = "20s"
 duration = "40s"
 validators = 4
-workload = [{ kind = "transfers", rate = "12/s", start = "1s", stop = "21s" }]
+workload = [{ kind = "transfers", arrivals = "even", rate = "12/s", start = "1s", stop = "21s" }]
 clients.payload_bytes = 700
 genesis.policies.request_window = 4
 

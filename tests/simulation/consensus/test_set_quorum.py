@@ -20,11 +20,12 @@ from tests.cases import sized
 from tests.properties.proofs import outsiders_facts
 
 BASE = """
-schema = 5
+schema = 6
 name = "quorum"
+calendar.day = "20s"
 duration = "30s"
 validators = 4
-workload = [{ kind = "transfers", rate = "2/s", stop = "8s" }]
+workload = [{ kind = "transfers", arrivals = "even", rate = "2/s", stop = "8s" }]
 """
 SPLITS = sized(
     [(4, 2), (4, 3), (5, 3), (6, 3), (10, 5), (10, 6)],
@@ -61,6 +62,7 @@ def test_the_quorum_of_each_size_of_set(setting, sizes):
     assert [quorum_size(n, FaultBound(quorum=setting)) for n in (1, 3, 4, 6, 10)] == sizes
 
 
+@pytest.mark.diagonal
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(("n", "quorum"), SPLITS)

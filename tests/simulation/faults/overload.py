@@ -58,14 +58,17 @@ class Load:
             for id_ in ids
         )
         text = f"""
-            schema = 1
+            schema = 6
             name = "overload"
+            calendar.day = "20s"
             duration = "{1 + seconds + grace}s"
             validators = {validators}
             consensus.protocol = "{protocol}"
             consensus.signatures = "fast"
             {setting}
-            workload = [{{ kind = "transfers", rate = "{rate}/s", stop = "{1 + seconds}s" }}]
+            workload = [
+              {{ kind="transfers", arrivals="even", rate="{rate}/s", stop="{1 + seconds}s" }},
+            ]
             faults = [{fault}]
             genesis.include = "none"
             genesis.parties = [{{ id = "sbp", role = "sbp" }}, {parties}]

@@ -19,12 +19,13 @@ BOTH = ', sites = "both"'
 HOUR = 3600 * SECOND
 SITE = '{ city = "singapore", after = "10m" }'
 MARKET = f"""
-schema = 4
+schema = 6
 name = "halt"
 consensus.signatures = "fast"
 duration = "16h"
+ends_with_work = true
 calendar = {{ start = 2027-03-01, day = "24h", hours = "09:00-10:00" }}
-workload = [{{ kind = "transfers", rate = "4/h" }}]
+workload = [{{ kind = "transfers", arrivals = "even", rate = "4/h" }}]
 validators = [
   {{ id = "v0", city = "karachi", owner = "Lake", standby = {SITE} }},
   {{ id = "v1", city = "karachi", owner = "Lake", standby = {SITE} }},

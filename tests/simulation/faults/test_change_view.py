@@ -32,6 +32,7 @@ def failed(result):
     return {check.name for check in result.checks if not check.ok}
 
 
+@pytest.mark.diagonal
 @both_protocols
 @pytest.mark.parametrize(
     ("timing", "changes"),

@@ -12,9 +12,10 @@ from scenarios.loading.cross_field_rules.rules import selectable_cities
 from scenarios.loading.stage2_convert.moved_outages import with_moved_outages
 from scenarios.places.cities import client_cities, stated_cities
 from scenarios.syntax.similar_names import similar_pairs
+from tests.cases import sized
 
 KENYA = """
-schema = 4
+schema = 6
 name = "kenya"
 duration = 2027-03-15T20:00:00
 calendar = { start = 2027-03-15, day = "24h", hours = "09:00-16:00" }
@@ -39,7 +40,7 @@ rows = [
 """
 REGISTER = 'genesis.balances.text="Holder,City,Amount\\neast,Nairobi,900\\nwest,NAIROBI,800"'
 DECLARED = "genesis.parties[1].city=Nairobi", "genesis.balances.defaults.city=Eldoret"
-CASH = 'schema = 4\nname = "cash"\nduration = "9s"\nvalidators = 4\ngenesis.include = "cash"'
+CASH = 'schema = 6\nname = "cash"\nduration = "9s"\nvalidators = 4\ngenesis.include = "cash"'
 
 
 def load(*settings, text=KENYA):
@@ -52,6 +53,7 @@ def warnings(*settings):
     return "\n".join(item for item in read if isinstance(item, str))
 
 
+# Old version: up to schema 3 a city was a default, and several tests are about that migration.
 def migrated_cities(*settings):
     """The cities that loading states for a file of schema 3, by a party's id or a node's index."""
     stated = {}
@@ -63,7 +65,11 @@ def migrated_cities(*settings):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "late"),
-    [(DECLARED, 100_00), ((*DECLARED, "schema=3"), 100_00), ((REGISTER, "schema=3"), 130_00)],
+    [
+        (DECLARED, 100_00),
+        ((REGISTER, "schema=3"), 130_00),
+        *sized([], [((*DECLARED, "schema=3"), 100_00)]),
+    ],
 )
 def test_outage_of_a_city_delays_the_payments_of_its_banks(settings, late):
     (row,) = chainsim.vary(load(*settings), {"expect.beside": ["undisturbed"]}, jobs=1).rows
@@ -228,12 +234,11 @@ def test_refused_register_causes_no_errors_about_its_contents(mistake, node):
 
 
 @pytest.mark.slow
-def test_screened_stress_test_warns_of_similar_cities_after_other_targets():
-    read = []
+def test_screened_stress_test_refuses_similar_cities_after_other_targets():
     register = REGISTER.replace("NAIROBI", "Nairbi")
-    Variants(
-        lambda point: load_text(KENYA, overrides=(register, *point), report=read.append),
-        [("faults[0].node", ["every:party", "every:city"])],
-        reloads=False,
-    )
-    assert any('"nairobi" and "Nairbi"' in str(item) for item in read)
+    with pytest.raises(ScenarioErrors, match='"nairobi" and "Nairbi"'):
+        Variants(
+            lambda point: load_text(KENYA, overrides=(register, *point)),
+            [("faults[0].node", ["every:party", "every:city"])],
+            reloads=False,
+        )

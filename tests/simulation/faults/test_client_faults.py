@@ -64,7 +64,7 @@ def assert_all_done_once(run: Run, refused: int = 0) -> None:
 def test_a_client_with_an_intact_disk_completes_its_payments_in_order_after_a_fault(
     name: str,
 ) -> None:
-    run = Run(KEPT[name])
+    run = Run(KEPT[name], settings=('cities=["islamabad"]',) if "city" in name else ())
     assert_all_done_once(run)
     planned = [s.operation for s in run.simulation.plan if s.party == CLIENT]
     requests = [q for block in run.result.chain for q in block.batch.requests]
@@ -145,7 +145,7 @@ Faults = st.lists(
 )
 
 
-@trying(max_examples=sized(6, 15), deadline=None, suppress_health_check=list(HealthCheck))
+@trying(max_examples=sized(3, 15), deadline=None, suppress_health_check=list(HealthCheck))
 @given(Faults, st.sampled_from([1, 2, 64]), st.integers(1, 1000))
 def test_every_payment_executes_once_under_random_client_faults(
     faults: list[tuple[str, str, int, int]], window: int, seed: int

@@ -95,11 +95,11 @@ def test_without_monotonic_time_a_clock_set_back_delays_finality() -> None:
 def test_summary_does_not_round_a_small_drift_away() -> None:
     scenario = chainsim.load(
         {
-            "schema": 4,
+            "schema": 6,
             "name": "drift",
             "duration": "5s",
             "validators": [{"id": f"v{index}"} for index in range(4)],
-            "workload": [{"kind": "transfers", "rate": "2/s", "stop": "3s"}],
+            "workload": [{"kind": "transfers", "arrivals": "even", "rate": "2/s", "stop": "3s"}],
             "faults": [{"kind": "drift", "node": "v0", "rate": 1.000001}],
         }
     )

@@ -12,6 +12,7 @@ from chainsim.dashboard.app import App
 from chainsim.report.wording.outcome.verdict import headline
 from chainsim.runs.build import build
 from nodes.ledger.values.records import Balance
+from tests.cases import sized
 from tests.mutants.recovery import MUTANTS
 from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import box, live, screen, until, validator_rows
@@ -22,12 +23,21 @@ pytestmark = pytest.mark.slow
 
 def market(protocol, nodes=("v1",), *faults, **tables):
     return {
-        "schema": 4,
+        "schema": 6,
         "name": "diverging",
         "duration": "30s",
+        "calendar": {"day": "20s"},
         "validators": 4,
         "consensus": {"protocol": protocol, "signatures": "fast"},
-        "workload": [{"kind": "transfers", "rate": "8/s", "start": "0.5s", "stop": "5.5s"}],
+        "workload": [
+            {
+                "kind": "transfers",
+                "arrivals": "even",
+                "rate": "8/s",
+                "start": "0.5s",
+                "stop": "5.5s",
+            }
+        ],
         "faults": [{"kind": "diverge", "nodes": list(nodes), "at": "1s"}, *faults],
         **tables,
     }
@@ -57,6 +67,7 @@ def test_one_diverged_validator_notices_at_the_next_checkpoint_and_the_others_go
     assert [it.id for it in summary.nodes if summary.is_muted(it)] == [node]
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize("nodes", [("v1", "v2"), ("v0", "v1", "v2", "v3")])
 def test_too_many_diverged_validators_stall_the_chain_at_the_end_of_the_window(protocol, nodes):
@@ -75,10 +86,13 @@ def test_too_many_diverged_validators_stall_the_chain_at_the_end_of_the_window(p
     assert len(set(balance.amounts)) == summary.fork.ledgers == min(4, len(nodes) + 1)
 
 
-FIVE_PAYMENTS = [{"kind": "transfers", "rate": "2/s", "start": "0.5s", "stop": "3s"}]
+FIVE_PAYMENTS = [
+    {"kind": "transfers", "arrivals": "even", "rate": "2/s", "start": "0.5s", "stop": "3s"}
+]
 DOWN = {"kind": "crash", "node": "v3", "at": "0s"}
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.parametrize(
     ("protocol", "nodes", "faults", "able"),
     [
@@ -148,10 +162,13 @@ def test_summary_tells_a_divergence_and_its_outage_apart_from_a_later_crash():
     assert f"At {summary.clock.time(outage.from_us)}, service stopped" in text
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.parametrize(("kind", "state"), [("crash", "down"), ("isolate", "cut off")])
 def test_absence_of_a_diverged_validator_explains_outages_until_it_fetches_the_state(kind, state):
     absence = {"kind": kind, "node": "v1", "at": "1.2s", "until": "40s"}
-    workload = [{"kind": "transfers", "rate": "2/s", "start": "0.5s", "stop": "45s"}]
+    workload = [
+        {"kind": "transfers", "arrivals": "even", "rate": "2/s", "start": "0.5s", "stop": "45s"}
+    ]
     tables = market("qbft", ["v1"], absence, workload=workload, duration="60s")
     summary = chainsim.run(tables).summary
     assert {it for period in summary.service.periods for it in period.reason.states} == {state}
@@ -196,7 +213,8 @@ def test_qbft_validator_that_goes_back_fetches_the_blocks_that_it_had_decided():
     assert {node.height for node in summary.nodes} == {summary.height}
 
 
-@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.usefixtures("without_summary_runs")
+@pytest.mark.parametrize("protocol", ["pbft", *sized([], ["qbft"])])
 def test_shipped_scenario_stops_after_the_50_payments_that_the_guide_quotes(protocol):
     changes = {"consensus.protocol": protocol, "faults[0].node": "random:2"}
     assert chainsim.run("diverged-validator", changes).summary.transactions.final == 50

@@ -16,8 +16,9 @@ from tests.simulation.markets.market_day import down, pay, scenario, script
 pytestmark = pytest.mark.slow
 
 BASE = """
-schema = 1
+schema = 6
 name = "idle"
+calendar.day = "20s"
 duration = "12s"
 validators = 4
 
@@ -31,6 +32,7 @@ include = "{genesis}"
 
 [[workload]]
 kind = "transfers"
+arrivals = "even"
 rate = "4/s"
 stop = "3s"
 """

@@ -17,15 +17,16 @@ from scenarios.loader import load_text, resolved_toml
 SECOND = 1_000_000
 TRANSPORTS = ("datagram", "ordered", "tcp")
 BASE = """
-schema = 1
+schema = 6
 name = "machines"
+calendar.day = "20s"
 duration = "600s"
 validators = [{ id = "v0" }, { id = "v1" }, { id = "v2" }, { id = "v3" }]
 network = { latency = { kind = "constant", value = "1ms" }, jitter = 0.0, bandwidth = "1000Gbit" }
 cpu = { sign = "0us", verify = "0us", execute = "0us" }
 disk = { fsync = "0us" }
 genesis = { include = "cash", policies = { request_window = 1000 } }
-workload = [{ kind = "transfers", rate = "1/s", start = "1s", stop = "2s" }]
+workload = [{ kind = "transfers", arrivals = "even", rate = "1/s", start = "1s", stop = "2s" }]
 [consensus]
 signatures = "fast"
 request_timeout = "200s"
@@ -103,6 +104,7 @@ def test_cpu_at_half_load_reports_50_percent_busy_and_delays_no_request() -> Non
 # Links
 
 
+@pytest.mark.diagonal
 @pytest.mark.slow
 @pytest.mark.parametrize("transport", TRANSPORTS)
 @pytest.mark.parametrize(("kbit", "payload"), [(500, 0), (4000, 3000)])
@@ -247,6 +249,7 @@ def test_client_that_reaches_too_few_validators_is_reported_as_cut_off() -> None
 # Block size
 
 
+@pytest.mark.diagonal
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(("limit", "payload", "count"), [(14_000, 1000, 10), (1, 0, 1)])

@@ -20,12 +20,13 @@ ALL_BUT_V3 = '["v0", "v1", "v2"]'
 
 def played(faults, protocol="pbft", more=""):
     text = f"""
-    schema = 4
+    schema = 6
     name = "case"
+    calendar.day = "20s"
     duration = "20s"
     validators = 4
     consensus = {{ signatures = "fast", protocol = "{protocol}" }}
-    workload = [{{ kind = "requests", rate = "1/s", stop = "4s" }}{more}]
+    workload = [{{ kind = "requests", arrivals = "even", rate = "1/s", stop = "4s" }}{more}]
     faults = [{faults}]
     """
     scenario = load_text(text, "case")
@@ -58,7 +59,7 @@ def outages_s(summary):
     return [(it.from_us // SECOND, it.until_us // SECOND) for it in summary.service.outages()]
 
 
-LATE = ', { kind = "requests", rate = "1/s", start = "17s", stop = "19s" }'
+LATE = ', { kind = "requests", arrivals = "even", rate = "1/s", start = "17s", stop = "19s" }'
 ONLY_V3 = cut(CLIENTS, ALL_BUT_V3)
 STOPS = 'at = "5s", for = "10s"'
 

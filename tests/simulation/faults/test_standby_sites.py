@@ -5,6 +5,7 @@ import re
 import pytest
 
 from chainsim.runs.build import build
+from tests.cases import sized
 from tests.simulation.faults.two_sites import SECOND, failed_checks, fault, run, scenario
 from tests.unit.cli.printed import brief_words, told
 
@@ -31,12 +32,12 @@ def partition(*groups):
     ("protocol", "outage"),
     [
         ("pbft", POWER_CUT),
-        ("qbft", POWER_CUT),
-        ("raft", POWER_CUT),
         ("pbft", fault("pause", "city:islamabad")),
         ("raft", fault("isolate", "city:islamabad")),
-        ("pbft", partition(["city:islamabad"])),
         ("qbft", partition(["v0", "v2"], ["v1", "v3"])),
+        *sized(
+            [], [("qbft", POWER_CUT), ("raft", POWER_CUT), ("pbft", partition(["city:islamabad"]))]
+        ),
     ],
 )
 def test_a_standby_ends_the_loss_of_the_quorum_after_its_delay(protocol, outage):

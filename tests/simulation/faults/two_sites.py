@@ -6,13 +6,14 @@ from scenarios.loader import load_text
 
 SECOND = 1_000_000
 NETWORK = """
-schema = 4
+schema = 6
 name = "sites"
+calendar.day = "20s"
 duration = "40s"
 consensus = { signatures = "fast", request_timeout = "1s", view_change_timeout = "1s" }
 cities = ["islamabad", "karachi", "islamabad", "dubai"]
 validators = 4
-workload = [{ kind = "transfers", rate = "1/s", start = "1s", stop = "30s" }]
+workload = [{ kind = "transfers", arrivals = "even", rate = "1/s", start = "1s", stop = "30s" }]
 
 [genesis]
 include = "none"

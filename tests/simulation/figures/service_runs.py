@@ -8,13 +8,16 @@ SECOND = 1_000_000
 
 
 def run(faults="", *settings, rate="5/s", stop="20s", duration="1m", n=4):
+    day = "" if any("calendar.day" in line for line in settings) else 'calendar.day = "20s"'
     text = f"""
-    schema = 1
+    schema = 6
     name = "case"
+    {day}
     duration = "{duration}"
+    ends_with_work = true
     validators = {n}
     consensus.signatures = "fast"
-    workload = [{{ kind = "transfers", rate = "{rate}", stop = "{stop}" }}]
+    workload = [{{ kind = "transfers", arrivals = "even", rate = "{rate}", stop = "{stop}" }}]
     faults = [{faults}]
     """ + "\n".join(settings)
     scenario = load_text(text, "case")

@@ -25,6 +25,7 @@ def figure_s(name, *faults, protocol="pbft"):
     return summarise(case, build(case).run(), 0).figures[name] / SECOND
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("shared", [fault("isolate", "a", *OTHERS), NO_REQUESTS])
 @pytest.mark.parametrize(
     ("protocol", "own"),

@@ -28,9 +28,10 @@ from tests.simulation.markets import market_day
 pytestmark = pytest.mark.usefixtures("shared_runs")
 
 MARKET: Final = """
-schema = 3
+schema = 6
 name = "gates"
 duration = "36h"
+ends_with_work = true
 validators = [
   { id = "v0", city = "a", owner = "North" }, { id = "v1", city = "b" },
   { id = "v2", city = "c" }, { id = "v3", city = "d" },
@@ -258,13 +259,13 @@ MISHAPS: Final = {
     "overdraft": ('workload[2].steps[2].body.amount="9000.00 EUR"',),
     "slow links": ('faults=[{kind="link", from=["v0", "v1", "v2"], latency="400ms", at="0s"}]',),
     "overload": (
-        'workload=[{kind="requests", rate="10/s", start="9h", stop="32403s"}]',
+        'workload=[{kind="requests", arrivals="even", rate="10/s", start="9h", stop="32403s"}]',
         "cpu.execute=300ms",
         "consensus.block_max_txs=1",
     ),
     "fork": (
         f"faults=[{EQUIVOCATOR}, {ACCOMPLICE}]",
-        'workload=[{kind="transfers", rate="20/s", start="1s", stop="2s"}]',
+        'workload=[{kind="transfers", arrivals="even", rate="20/s", start="1s", stop="2s"}]',
         "calendar={}",
         "duration=3s",
         "expect.safety=ignore",  # the loader refuses two Byzantine validators otherwise
@@ -411,8 +412,9 @@ def test_unpaid_coupon_makes_the_delays_of_obligations_lower_bounds() -> None:
 
 
 SMALL: Final = """
-schema = 3
+schema = 6
 name = "small"
+calendar.day = "20s"
 duration = "3s"
 validators = 4
 consensus.signatures = "fast"

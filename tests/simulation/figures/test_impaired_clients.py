@@ -32,6 +32,7 @@ def lost_s(summary):
     return {it.id: round(it.cut_off_us / SECOND) for it in summary.service.clients}
 
 
+@pytest.mark.diagonal
 @PROTOCOLS
 @pytest.mark.parametrize(
     ("fault", "seconds"),
@@ -56,6 +57,7 @@ def test_a_client_that_is_served_in_time_has_no_downtime(fault):
     assert lost_s(payment(fault)) == {}
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("own", [RARE_LOSS, NO_REPLIES])
 @pytest.mark.parametrize("shared", [DEAD_LEADER, 'kind = "mangle", type = "commit", drop = true'])
 def test_a_fault_of_the_only_active_client_hides_no_outage(own, shared):
@@ -64,6 +66,7 @@ def test_a_fault_of_the_only_active_client_hides_no_outage(own, shared):
     assert found.length_us == pytest.approx(expected.length_us, abs=SECOND // 2)
 
 
+@pytest.mark.diagonal
 @PROTOCOLS
 @pytest.mark.parametrize(
     "fault",

@@ -16,6 +16,7 @@ from chainsim.support.exit_codes import Refused
 from consensus.pbft.replica import Replica
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.loading.stage4_warn.few_leaders import few_leaders_warnings
+from tests.cases import sized
 from tests.simulation.consensus.leader_orders import backwards, two_views_each, variant
 from tests.simulation.runs import BASE, Run
 from tests.simulation.studies.screened_day import DAY
@@ -44,6 +45,7 @@ def liveness(run: Run):
     return next(check for check in run.result.checks if check.name == "liveness")
 
 
+@pytest.mark.diagonal
 @PROTOCOLS
 @pytest.mark.parametrize(
     ("fault", "state"),
@@ -150,7 +152,7 @@ def test_loading_warns_if_f_or_fewer_may_lead(n, leaders, tables, start):
 
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*consensus.leaders")
-@PROTOCOLS
+@pytest.mark.parametrize("protocol", sized(["pbft"], ["pbft", "qbft"]))
 def test_screening_an_outage_of_the_sole_leader_gives_the_amounts_of_full_runs(protocol):
     text = DAY.replace(
         "consensus.",

@@ -16,7 +16,7 @@ COLLUDE = (
     'kind = "byzantine", behaviour = "collude", nodes = ["v0", "v1"], groups = [["v2"], ["v3"]]'
 )
 FORK = """
-schema = 4
+schema = 6
 name = "fork"
 duration = 2027-03-01T12:00:00
 calendar = { start = 2027-03-01, day = "24h", hours = "09:00-17:00" }
@@ -63,6 +63,7 @@ def crash(node, at):
     return f'kind = "crash", node = "{node}", at = "{at}"'
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.parametrize(
     ("protocol", "node"), [(PBFT, "v3"), (QBFT, "v0"), (RAFT, "v3")], ids=["pbft", "qbft", "raft"]
 )
@@ -86,6 +87,7 @@ def test_outage_lists_its_phases_in_order(tmp_path):
     )
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.parametrize(("member", "has_quorum"), [("v1", True), ("v0", False)])
 def test_key_of_a_crashed_member_counts_only_while_its_accomplice_leads(
     tmp_path, member, has_quorum

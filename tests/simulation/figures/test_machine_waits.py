@@ -10,7 +10,7 @@ pytestmark = pytest.mark.slow
 SECOND, MINUTE = 1_000_000, 60_000_000
 TRADE = 'amount = "99000.00 PKR", quantity = "100000.00 PKR PIB-5Y-05MAR2024"'
 DAY = f"""
-schema = 2
+schema = 6
 name = "counterparty-down"
 duration = "13h"
 validators = 4

@@ -19,9 +19,10 @@ VETO = '{ kind = "byzantine", nodes = ["v0", "v1"], behaviour = "veto", at = "2s
 # The second payment waits from 09:05. When north is back, round 5 has begun, which east leads.
 # It ends 126 s after that payment, and so 136 s after the crash.
 MARKET = """
-schema = 4
+schema = 6
 name = "standby"
 duration = 2027-06-08T10:00:00
+ends_with_work = true
 calendar = { start = 2027-06-08, day = "24h", hours = "09:00-09:30", held_up_after = "1m" }
 consensus = { signatures = "fast", protocol = "qbft" }
 network.latency = { kind = "constant", value = "10ms" }

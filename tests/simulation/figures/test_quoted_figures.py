@@ -63,9 +63,11 @@ def test_client_downtime_counts_towards_the_longest_wait_but_not_towards_finalit
 
 
 def test_rates_of_the_main_workload_are_not_diluted_by_a_longer_background_workload():
-    text = """schema = 1\nname = "x"\nduration = "1m"\nvalidators = 4\nconsensus.signatures = "fast"
+    text = """schema = 6\nname = "x"\nduration = "1m"\nvalidators = 4\nconsensus.signatures = "fast"
+    calendar.day = "20s"
     [[workload]]\nkind = "days"
-    [[workload]]\nkind = "transfers"\nrate = "5/s"\nstart = "22s"\nstop = "32s" """
+    [[workload]]\nkind = "transfers"\narrivals = "even"
+    rate = "5/s"\nstart = "22s"\nstop = "32s" """
     figures = build(load_text(text)).run().metrics
     assert figures["main_offered_rate"] == 5 * 3600 > 3 * figures["offered_rate"]
     assert figures["main_final_rate"] == pytest.approx(5 * 3600, rel=0.02)
@@ -116,9 +118,9 @@ def test_an_outage_at_the_start_leaves_the_final_rate_below_the_offered_one():
 
 @pytest.mark.parametrize(("due_s", "from_s"), [(11, 20), (19, 20), (23, 23)])
 def test_outage_from_a_crashed_proposer_starts_when_its_block_was_due(due_s, from_s):
-    load = f'workload = [{{ kind = "transfers", rate = "1/s", start = "{due_s}s", stop = "{due_s + 1}s" }}]'  # noqa: E501
+    load = f'workload = [{{ kind = "transfers", arrivals = "even", rate = "1/s", start = "{due_s}s", stop = "{due_s + 1}s" }}]'  # noqa: E501
     faults = 'faults = [{ kind = "crash", node = "v1", at = "12s" }]'
-    head = 'schema = 1\nname = "x"\nduration = "1m"\nvalidators = 4\nconsensus.signatures = "fast"'
+    head = 'schema = 6\nname = "x"\nduration = "1m"\nvalidators = 4\nconsensus.signatures = "fast"'
     scenario = load_text("\n".join((head, load, faults, *besu(10, 8))))
     [period] = impaired(summarise(scenario, build(scenario).run(), 0))
     assert (period.state, period.from_us) == ("changing-leader", about(from_s * SECOND))
@@ -128,9 +130,10 @@ def test_outage_from_a_crashed_proposer_starts_when_its_block_was_due(due_s, fro
 @pytest.mark.parametrize("more", ["", ', for = "5ms"'])
 def test_a_leader_that_crashes_just_after_its_proposal_causes_no_outage(more):
     """v1 proposes at 20 s. The request of 20.002 s misses that block and waits for the next."""
-    load = 'workload = [{ kind = "transfers", rate = "1/s", start = "20002ms", stop = "21s" }]'
+    times = 'arrivals = "even", rate = "1/s", start = "20002ms", stop = "21s"'
+    load = f'workload = [{{ kind = "transfers", {times} }}]'
     faults = f'faults = [{{ kind = "crash", node = "v1", at = "20012ms"{more} }}]'
-    head = 'schema = 1\nname = "x"\nduration = "1m"\nvalidators = 4\nconsensus.signatures = "fast"'
+    head = 'schema = 6\nname = "x"\nduration = "1m"\nvalidators = 4\nconsensus.signatures = "fast"'
     scenario = load_text("\n".join((head, load, faults, *besu(10, 8))))
     summary = summarise(scenario, build(scenario).run(), 0)
     assert (summary.finality_us.max, impaired(summary)) == (about(10 * SECOND), [])
@@ -147,7 +150,7 @@ def test_closing_line_starts_with_a_long_outage_and_its_total_time_without_a_quo
 
 
 def test_a_run_without_a_verdict_on_liveness_is_not_green():
-    scenario = load_text('schema = 1\nname = "x"\nduration = "1s"\nvalidators = 4')
+    scenario = load_text('schema = 6\nname = "x"\nduration = "1s"\nvalidators = 4')
     summary = summarise(scenario, build(scenario).run(), 0)
     assert outcome_of(summary).concerns == ("liveness-not-judged",)
     assert verdict(summary).startswith("liveness is not judged: ")
@@ -169,6 +172,7 @@ def test_a_crash_with_amnesia_lasts_to_the_end_unless_the_validator_rejoins(more
     assert ("rejoins = true" in verdict(summary)) == (until_us is None)
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("protocol", [besu(2, 4), ()], ids=["besu", "pbft"])
 @pytest.mark.parametrize("is_cut_off", [True, False])
 def test_a_full_observer_is_listed_and_named_if_it_ends_behind(protocol, is_cut_off):
@@ -184,7 +188,7 @@ def test_no_payment_misses_its_value_date_if_no_day_is_opened():
 
 
 COUPON = """
-schema = 1
+schema = 6
 name = "coupon"
 duration = 2027-03-30T00:00:00
 validators = 4
@@ -242,7 +246,7 @@ def test_coupon_paid_on_its_due_day_but_after_the_planned_time_is_reported_as_de
 def test_planned_time_of_an_unpaid_coupon_is_that_of_its_first_unexecuted_page():
     owed = build(load_text(COUPON.replace(', for = "2h"', ""))).run().owed
     [unpaid] = [batch for batch in owed if batch.ended_us is None]
-    assert (len(unpaid.amounts), unpaid.plan.at_us) == (12, (34 * 60 + 20) * MINUTE)
+    assert (len(unpaid.amounts), unpaid.plan.at_us) == (12, (82 * 60 + 20) * MINUTE)
 
 
 def test_delay_of_a_coupon_is_measured_from_the_first_attempt_that_lacked_funds():
@@ -253,7 +257,7 @@ def test_delay_of_a_coupon_is_measured_from_the_first_attempt_that_lacked_funds(
         "workload = [", f"workload = [{steps}"
     )
     first, *_ = build(load_text(text, overrides=["faults=[]"])).run().owed
-    assert (first.plan.at_us, first.delay_us) == (34 * 60 * MINUTE, about(30 * MINUTE))
+    assert (first.plan.at_us, first.delay_us) == (82 * 60 * MINUTE, about(30 * MINUTE))
 
 
 @pytest.mark.runs_shipped("overseas-retail-bond")
@@ -269,7 +273,7 @@ def test_each_page_of_an_offer_has_its_own_planned_time():
 
 def test_steps_waiting_for_an_unanswered_request_count_as_held_and_as_open(tmp_path):
     loss = '{ kind = "crash", nodes = ["v0", "v1"], at = "3s" }'
-    text = f"""schema = 1\nname = "x"\nduration = "30s"\nvalidators = 4\nfaults = [{loss}]
+    text = f"""schema = 6\nname = "x"\nduration = "30s"\nvalidators = 4\nfaults = [{loss}]
     consensus.signatures = "fast"\ncalendar.day = "5s"
     workload = [{{ kind = "market", stop = "25s" }}]"""
     (tmp_path / "x.toml").write_text(text)

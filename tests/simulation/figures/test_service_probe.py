@@ -77,6 +77,7 @@ def test_an_idle_run_has_the_downtime_that_a_steady_load_meets(protocol, fault):
     assert down_s(probed(fault, traffic="", settings=settings)) == pytest.approx(met_s, 0.1, 1.5)
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("traffic", [SPARSE, STEADY], ids=["sparse", "steady"])
 @pytest.mark.parametrize(
     "fault",

@@ -242,6 +242,7 @@ def handovers(summary):
 
 def test_a_stop_names_the_admission_that_returned_the_lead_under_older_rules():
     steps = [{"at": "15s", "by": "v2", "admit": "new"}]
+    # Old version: only rules up to 11 let an admission return the lead.
     older = {"validators": 6, "genesis": {"rules_version": 11}}
     summary = summary_of({}, "crash node=v0 at=2s", steps=steps, **older)
     assert handovers(summary) == [("changing-leader", ""), ("changing-leader", "validators")]

@@ -11,7 +11,7 @@ SECOND = 1_000_000
 HOUR = 3600 * SECOND
 PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 TEXT = """
-schema = 3
+schema = 6
 name = "uptime"
 duration = "44h"
 validators = 4
@@ -53,6 +53,7 @@ def down_s(result):
     return result.metrics["time_down"] / SECOND
 
 
+@pytest.mark.diagonal
 @PROTOCOLS
 @pytest.mark.parametrize(("kind", "length", "hours"), [("crash", "20h", 8), ("isolate", "13h", 2)])
 def test_opening_hours_before_the_day_is_opened_are_an_outage(protocol, kind, length, hours):
@@ -84,6 +85,7 @@ def test_the_service_is_down_if_no_party_could_reach_it(kind, nodes, seconds):
     assert down_s(run(fault(kind, "11h", "10m", *nodes))) == seconds
 
 
+@pytest.mark.diagonal
 @PROTOCOLS
 @pytest.mark.parametrize(
     ("action", "crash_at"),

@@ -20,7 +20,7 @@ GATES = 'observers=[{ id = "gate", city = "london" }, { id = "relay", city = "du
 STANDBY = 'validators[0].standby={ city = "london", after = "6s" }'
 WITH_BASELINE = "expect.beside=undisturbed"
 DAY = """
-schema = 4
+schema = 6
 name = "day"
 duration = "20h"
 calendar = { start = 2027-03-10, day = "24h", hours = "08:00-16:00" }

@@ -21,7 +21,7 @@ PAYMENTS = """workload = [{ kind = "log", rows = [
 
 
 def two_days(*lines, faults=()):
-    head = 'schema = 2\nname = "days"\nduration = "48h"\nvalidators = 4\ncalendar.day = "24h"'
+    head = 'schema = 6\nname = "days"\nduration = "48h"\nvalidators = 4\ncalendar.day = "24h"'
     start = "calendar.start = 2021-03-03"
     return load_text("\n".join((head, start, f"faults = [{', '.join(faults)}]", *lines)))
 

@@ -1,7 +1,7 @@
 """A market in euros, and the auction, offer, trade and payments that tests add to it."""
 
 MARKET = """
-schema = 2
+schema = 6
 name = "market"
 duration = 2027-03-12T23:00:00
 validators = 4

@@ -6,7 +6,7 @@ from scenarios.loader import load_text
 
 HOUR = 3_600_000_000
 MARKET = """
-schema = 2
+schema = 6
 name = "market-day"
 duration = "{duration}"
 validators = 4
@@ -48,7 +48,7 @@ instrument = "commodity"
 metal = "gold"
 currency = "EUR"
 issue_date = 2027-03-22
-denomination = "1 GOLD"
+denomination = "0.001 GOLD"
 issuer_account = "treasury/cash"
 """
 

@@ -3,9 +3,10 @@
 from scenarios.loader import load_text
 
 MARKET = """
-schema = 2
+schema = 6
 name = "market"
 duration = 2027-03-31T23:00:00
+ends_with_work = true
 validators = 4
 calendar = { start = 2027-03-26, day = "240s", hours = "09:00-15:00" }
 consensus = { signatures = "fast", status_interval = "5s" }

@@ -12,7 +12,7 @@ from tests.simulation.markets.market_day import broken, down, leg, pay, run, scr
 pytestmark = pytest.mark.slow
 
 CREDIT = '{ kind = "intraday-credit", haircut = 20, parties = ["a"] }'
-SETTINGS = ["schema=4", "genesis.rules_version=7", "calendar.hours=09:00-17:00", "expect={}"]
+SETTINGS = ["calendar.hours=09:00-17:00", "expect={}"]
 
 
 def sale(agreement="DVP_MATCH", *, deadline="70h", more=""):

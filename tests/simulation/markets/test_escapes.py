@@ -14,13 +14,14 @@ from tests.unit.cli.printed import brief_words, told
 pytestmark = pytest.mark.slow
 
 MARKET = """
-schema = 4
+schema = 6
 name = "escape"
 duration = "60s"
 network.latency = { kind = "constant", value = "20ms" }
 consensus.signatures = "fast"
 validators = [{ id = "v0" }, { id = "v1" }, { id = "v2" }, { id = "v3" }]
 expect.beside = "undisturbed"
+expect.refusals = "report"
 expect.safety = "ignore"
 expect.liveness = "ignore"
 
@@ -114,6 +115,7 @@ def market(tmp_path):
     return write
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.parametrize("race", RACES)
 def test_what_overtakes_a_censored_order_has_escaped_it(market, race):
     tx, steps = RACES[race]
@@ -123,6 +125,7 @@ def test_what_overtakes_a_censored_order_has_escaped_it(market, race):
     assert not summary.highlights.held_back
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(
     "fault", [VETO, 'faults=[{kind="crash", node="court", at="4s", for="5s"}]']

@@ -10,6 +10,7 @@ from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.money.totals import Settlements
 from chainsim.runs.build import build
 from scenarios.loader import ScenarioErrors
+from tests.cases import sized
 from tests.simulation.markets.opening_hours_market import market
 
 pytestmark = pytest.mark.slow
@@ -54,12 +55,17 @@ def run(workloads, faults=(), extension_us=0, end="30T23:00", day="240s"):
     ("workload", "fault"),
     [
         pytest.param(log(), crash(), id="queued payment"),
-        pytest.param(log(queue="false"), crash(), id="transfer"),
         pytest.param(log(more=', quantity = "10000.00 KES B31"'), crash(), id="trade"),
-        pytest.param(expiring("20:00"), crash(), id="later deadline"),
         pytest.param(AUCTION, crash(), id="auction"),
-        pytest.param(AUCTION, crash(nodes='["agent"]'), id="absent central bank"),
         pytest.param(log(), crash("30T08:00", "30T16:30"), id="coupon"),
+        *sized(
+            [],
+            [
+                pytest.param(log(queue="false"), crash(), id="transfer"),
+                pytest.param(expiring("20:00"), crash(), id="later deadline"),
+                pytest.param(AUCTION, crash(nodes='["agent"]'), id="absent central bank"),
+            ],
+        ),
     ],
 )
 def test_needed_extension_is_the_shortest_with_which_nothing_is_late(workload, fault) -> None:

@@ -23,7 +23,7 @@ pytestmark = pytest.mark.slow
 
 MINUTE = HOUR // 60
 CREDIT = '{ kind = "intraday-credit", haircut = 20 }'
-SETTINGS = ["schema=4", "genesis.rules_version=7", "calendar.hours=09:00-17:00", "expect={}"]
+SETTINGS = ["calendar.hours=09:00-17:00", "expect={}"]
 BORROW_AND_COVER = script(pay("9h", "a", "b", "900.00 EUR"), pay("16h", "c", "a", "800.00 EUR"))
 
 

@@ -15,7 +15,7 @@ from scenarios.market.genesis import rules_version
 from scenarios.workload.script import Script, step
 
 MARKET = """
-schema = 3
+schema = 6
 name = "negative-yield"
 duration = 2027-03-02T18:00:00
 validators = 4
@@ -111,7 +111,7 @@ def gain(run, account):
 def test_italian_bill_of_october_2015_is_sold_above_par():
     scenario = market()
     run = checked(scenario)
-    assert (rules_version(scenario), list(run.warnings)) == (7, [])
+    assert list(run.warnings) == []
     assert run.summary.settlement.auctions[0].rows[0].price == "100.027813"
     assert gain(run, "north/cash") == Decimal("-100027813.29")
 
@@ -190,7 +190,8 @@ def test_negative_bid_and_cut_off_are_malformed_before_rules_7(sealed):
     refusal = ("E_SCHEMA", "no transaction of a known type and form")
     with pytest.warns(UserWarning, match="set genesis.rules_version = 7"):
         assert scripted(-550, "genesis.rules_version=6", sealed=sealed) == [refusal] * 2
-    assert scripted(-550, "genesis.rules_version=7", sealed=sealed) == [("OK", "")] * 2
+    for rules in (["genesis.rules_version=7"], []):
+        assert scripted(-550, *rules, sealed=sealed) == [("OK", "")] * 2
 
 
 @pytest.mark.slow
@@ -200,18 +201,18 @@ def test_negative_bid_and_cut_off_are_malformed_before_rules_7(sealed):
 )
 def test_negative_yield_must_give_a_price_of_at_most_ten_times_par(rate_e4, code):
     in_720_days = f"{SERIES}.maturity_date=2029-02-19"
-    assert scripted(rate_e4, "genesis.rules_version=7", in_720_days)[0][0] == code
+    assert scripted(rate_e4, in_720_days)[0][0] == code
 
 
 @pytest.mark.slow
 def test_auction_by_price_refuses_a_negative_cut_off():
-    assert (
-        scripted(-550, "genesis.rules_version=7", f"{SERIES}.terms.bids=price")[1][0] == "E_PRICE"
-    )
+    assert scripted(-550, f"{SERIES}.terms.bids=price")[1][0] == "E_PRICE"
 
 
-def test_zero_yield_keeps_the_earlier_rules():
-    assert rules_version(market(bids(0, 1))) == 5
+def test_only_a_negative_yield_raises_the_rules_of_an_older_schema():
+    # Old version: negative yields came with rules version 7, and schema 3 defaults to version 5.
+    assert rules_version(market(bids(0, 1), "schema=3")) == 5
+    assert rules_version(market("schema=3")) == 7
 
 
 @pytest.mark.parametrize(

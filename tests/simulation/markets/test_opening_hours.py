@@ -40,7 +40,9 @@ def run(*workloads, **options):
 def transfers(start, stop, rate="6/m", extra=""):
     times = f"start = 2027-03-{start}:00, stop = 2027-03-{stop}:00"
     amounts = 'smallest = "10.00 KES", largest = "10.00 KES"'
-    return f'{{ kind = "transfers", rate = "{rate}", {times}, {amounts}{extra} }}'
+    return (
+        f'{{ kind = "transfers", rate = "{rate}", arrivals = "even", {times}, {amounts}{extra} }}'
+    )
 
 
 @pytest.mark.slow
@@ -183,11 +185,14 @@ def planned(*workloads, **options):
 
 
 def test_a_steady_load_without_times_sends_in_the_opening_hours_of_each_day():
-    assert planned('{ kind = "transfers", rate = "3/m" }')["TRANSFER"] == [9, 11, 13] * 3
+    assert (
+        planned('{ kind = "transfers", rate = "3/m", arrivals = "even" }')["TRANSFER"]
+        == [9, 11, 13] * 3
+    )
 
 
 def test_a_slow_load_keeps_its_rate_across_nights():
-    assert planned('{ kind = "requests", rate = "45/h" }')["NOOP"] == [9, 11, 13]
+    assert planned('{ kind = "requests", rate = "45/h", arrivals = "even" }')["NOOP"] == [9, 11, 13]
 
 
 def test_random_arrivals_fill_the_opening_hours():

@@ -2,6 +2,7 @@
 
 from datetime import date, datetime, time, timedelta
 
+import hypothesis
 import msgspec
 import pytest
 from hypothesis import given
@@ -17,11 +18,12 @@ from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis import cheap_keys, make_genesis
 from scenarios.plan.submissions import submissions
 from scenarios.plan.timetable import timetable_of
+from tests.cases import sized
 from tests.simulation.markets.euro_market import AUCTION, MARKET
 
 HOUR_US = 3_600_000_000
 FRIDAY = date(2027, 3, 12)
-WEEK = ("schema=3", "duration=2027-03-16T23:00:00", "calendar={start=2027-03-12,day='24h'}")
+WEEK = ("duration=2027-03-16T23:00:00", "calendar={start=2027-03-12,day='24h'}")
 PATIENT = [
     f"consensus.{it}=10m" for it in ("request_timeout", "view_change_timeout", "status_interval")
 ]
@@ -65,6 +67,7 @@ def warnings_of(text="", *settings):
 
 
 @pytest.mark.slow
+@hypothesis.settings(max_examples=sized(30, 100))
 @given(
     st.sets(st.sampled_from((0, 3, 5, 6))),
     st.sets(st.integers(1, 30)),
@@ -177,6 +180,7 @@ def test_a_step_on_saturday_is_refused_by_its_date_and_reported_by_its_time():
     assert warning.startswith("workload[1].steps[0].at falls on 2027-03-13")
 
 
+# Old version: up to schema 2, closed days took no time.
 @pytest.mark.parametrize("setting", ["schema=2", "calendar.skip_closed_days=true"])
 def test_a_skipped_weekend_takes_no_time_so_no_fault_can_begin_in_it(setting):
     on_monday = outage("2027-03-15T06:00:00", "6h")

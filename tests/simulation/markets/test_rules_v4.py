@@ -4,6 +4,7 @@ hand: each holder's coupon is 10,000.00 USD x 6 % / 2 = 300.00 USD."""
 import pytest
 
 from chainsim.runs.build import build
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 
 OPEN = '{at="3s", from="mof", tx="ACCOUNT_OPEN", body={id="mof/levy", owner="mof"}},'
@@ -15,13 +16,13 @@ def rate(at: int, party: str, percent: float) -> str:
     return f'{{at="{at}s", from="mof", cosigners=["sbp"], tx="TAX_RATE_SET", body={body}}},'
 
 
-def text(steps: str = "", holders: str = "", version: int = 4) -> str:
+def text(steps: str = "", holders: str = "", version: int = LATEST_RULES) -> str:
     """A bond with a tax of 15 %, or 10 % in AE, that pays a coupon on the third day."""
     parties = {"fund": "AE", "ann": "AE", "bob": "PK"}
     investors = (f'{{id="{i}", role="dealer", country="{it}"}}' for i, it in parties.items())
-    accounts = (f'{{id="{it}/a", owner="{it}", balance=["1000000 B"]}}' for it in parties)
+    accounts = (f'{{id="{it}/a", owner="{it}", balance=["10000.00 USD B"]}}' for it in parties)
     return f"""
-        schema = 2
+        schema = 6
         name = "v4"
         duration = "35s"
         validators = 1
@@ -73,9 +74,9 @@ def test_rate_of_a_holder_overrides_that_of_its_country(source: str, fund: int, 
 @pytest.mark.parametrize(
     ("holders", "version", "error"),
     [
-        ("{fnud=0}", 4, 'unknown party "fnud"'),
-        ("{fund=101}", 4, "holders.fund: expected a percentage from 0 to 100"),
-        ('[{party="fund", rate=-1}]', 4, "rate: expected a percentage from 0 to 100"),
+        ("{fnud=0}", LATEST_RULES, 'unknown party "fnud"'),
+        ("{fund=101}", LATEST_RULES, "holders.fund: expected a percentage from 0 to 100"),
+        ('[{party="fund", rate=-1}]', LATEST_RULES, "rate: expected a percentage from 0 to 100"),
         ("{fund=0}", 3, "this needs rules version 4"),
     ],
 )

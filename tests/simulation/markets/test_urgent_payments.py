@@ -113,6 +113,7 @@ def test_transfers_can_be_urgent():
         (f'{COLUMN}, urgent = ["?"]', [], "say which priorities are urgent"),
         ('ignore = ["Priority"], urgent = [1]', [], "needs a column of priorities"),
         (ANSWER, ["workload[1].queue=false"], "set queue = true"),
+        # Old version: urgent payments came with rules version 7.
         (ANSWER, ["genesis.rules_version=6"], "need genesis.rules_version = 7"),
         (ANSWER, [TRANSFERS, "workload[1].queue=false"], "set queue = true"),
         (ANSWER, [TRANSFERS, "genesis.rules_version=6"], "need genesis.rules_version = 7"),
@@ -128,7 +129,11 @@ def test_urgency_that_is_unclear_or_impossible_is_refused(options, settings, mes
     ("text", "settings", "message"),
     [
         (market(f'{COLUMN}, urgent = ["Urgnet"]'), [], 'no row has the urgent priority "Urgnet"'),
-        (MARKET, ["workload[1].steps[4].body.urgent=true"], "set genesis.rules_version = 7"),
+        (
+            MARKET,
+            ["workload[1].steps[4].body.urgent=true", "genesis.rules_version=6"],
+            "set genesis.rules_version = 7",
+        ),
     ],
     ids=["misspelt priority", "script under old rules"],
 )

@@ -34,6 +34,7 @@ def pay(at):
     return {"at": at, "pay": "1.00 USD", "from": "north", "to": "bank", "wait": False}
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_unreachable_candidate_gets_no_seat_and_halts_nothing(protocol):
     steps = [{"at": "5s", "admit": "east", "expect_code": "E_DEADLINE"}, pay("20s")]
@@ -112,6 +113,8 @@ def test_healthy_candidate_is_not_called_absent(tmp_path):
     assert "1 probe (a NOOP that a sale or a change of validators needs)" in overview
 
 
+@pytest.mark.usefixtures("without_summary_runs")
+@pytest.mark.diagonal
 @pytest.mark.parametrize("wait", [True, False])
 @pytest.mark.parametrize("at", ["6s", "30s", "80s"])
 def test_candidate_can_be_expelled_once_and_admitted_later(at, wait):
@@ -146,6 +149,7 @@ def test_outage_before_the_first_block_costs_the_candidate_no_time():
     assert codes(run) == ["OK"]
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_candidate_that_cannot_keep_up_gets_no_seat():
     slow = {"kind": "link", "to": ["east"], "latency": "5s", "at": "1s", "for": "100s"}
     payments = [pay(f"{second}s") for second in range(6, 70, 2)]
@@ -188,6 +192,7 @@ def test_fault_of_the_kit_seats_an_unreachable_node_at_once():
     assert net.reproduces()
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("write", [brief_toml, resolved_toml])
 @pytest.mark.parametrize(("version", "has_probe"), [("0.13.0", False), ("0.14.0", True)])
 def test_find_of_0_13_0_seats_at_once_even_when_saved_again(version, has_probe, write):

@@ -12,8 +12,9 @@ from scenarios.loader import load_text
 pytestmark = pytest.mark.slow
 
 BASE = """
-schema = 1
+schema = 6
 name = "everybody-left"
+calendar.day = "20s"
 duration = "60s"
 validators = 4
 observers = [{{ id = "n0" }}, {{ id = "n1" }}, {{ id = "n2" }}, {{ id = "n3" }}{observers}]
@@ -32,6 +33,7 @@ include = "cash"
 
 [[workload]]
 kind = "transfers"
+arrivals = "even"
 rate = "2/s"
 stop = "{stop}"
 

@@ -5,6 +5,7 @@ import pytest
 import chainsim
 from chainsim.report.wording.summary.network_tables import fault_table
 from scenarios.plan.submissions import plan_of
+from tests.cases import sized
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import told
 
@@ -20,7 +21,7 @@ def coalition(size, behaviour="veto", **timing):
 def network(*faults, n=7, protocol="pbft", steps=()):
     return chainsim.load(
         {
-            "schema": 4,
+            "schema": 6,
             "name": "removal",
             "duration": "10s",
             "consensus": {"protocol": protocol, "signatures": "fast"},
@@ -44,8 +45,9 @@ def removed_and_text(scenario):
     return removed, ". ".join((told(summary, scenario), *deeds, *events(summary, scenario)))
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.slow
-@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.parametrize("protocol", ["qbft", *sized([], ["pbft"])])
 def test_three_of_seven_survive_a_removal_by_not_signing(protocol):
     removed, story = removed_and_text(network(coalition(3), REMOVAL, protocol=protocol))
     assert not removed
@@ -55,6 +57,7 @@ def test_three_of_seven_survive_a_removal_by_not_signing(protocol):
     assert "did nothing" not in story
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.slow
 def test_a_refusal_to_sign_is_an_effect_of_the_fault():
     summary = chainsim.run(network(coalition(3), REMOVAL)).summary
@@ -63,6 +66,7 @@ def test_a_refusal_to_sign_is_an_effect_of_the_fault():
     assert "v2: refused to sign a removal" in fault.what_each_did(summary.clock)
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.slow
 def test_two_of_seven_cannot_prevent_a_removal():
     removed, story = removed_and_text(network(coalition(2), REMOVAL))
@@ -70,6 +74,7 @@ def test_two_of_seven_cannot_prevent_a_removal():
     assert "v0: accepted, with 5 honest signatures and 5 required; v1 refused to sign" in story
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("censors", "is_needed"),

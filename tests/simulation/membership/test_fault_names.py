@@ -68,12 +68,14 @@ NAMING = [
 ]
 
 
+@pytest.mark.diagonal
 @both_origins
 @pytest.mark.parametrize("fault", sized(NAMING[:3], NAMING))
 def test_fault_that_lasts_into_the_admission_hits_the_node(party, fault):
     assert nodes_hit(market(party, f"{fault}, {OVER_ADMISSION}")) == {party}
 
 
+@pytest.mark.diagonal
 @both_origins
 @pytest.mark.parametrize(
     "timing", ['at = "1s", for = "1s"', 'at = "500ms", for = "100ms", every = "1s", until = "2s"']
@@ -108,6 +110,7 @@ def test_run_that_0_13_0_saved_keeps_its_fault_on_the_client():
     assert nodes_hit(load_text(saved)) == {"north.desk"}
 
 
+@pytest.mark.diagonal
 @both_origins
 @pytest.mark.parametrize(("healed_after", "boot_us"), [("2s", 3_000_002), ("500ms", 2_000_000)])
 def test_crash_in_the_kit_keeps_the_node_down_until_it_is_healed(party, healed_after, boot_us):

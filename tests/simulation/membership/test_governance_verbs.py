@@ -12,6 +12,7 @@ from chainsim.testing import WrongUse, cluster
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text
 from scenarios.plan.owners import owners
+from tests.cases import sized
 from tests.simulation.membership.governed_market import MARKET
 from tests.simulation.steps.verb_market import codes, executed, outcomes
 
@@ -54,8 +55,9 @@ def assert_sound(net):
     assert net.reproduces()
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.slow
-@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.parametrize("protocol", ["pbft", *sized([], ["qbft"])])
 def test_new_exchange_is_licensed_and_its_vote_keeps_the_ledger_going(protocol):
     run = chainsim.run(loaded(f'consensus.protocol = "{protocol}"{NEW_EXCHANGE}'))
     assert run.failures == ()
@@ -237,7 +239,7 @@ def test_client_of_a_revoked_exchange_moves_to_another_custodian():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.parametrize("protocol", ["qbft", *sized([], ["pbft"])])
 def test_clients_and_nodes_find_the_network_after_all_first_validators_are_gone(protocol):
     net = started(f'consensus.protocol = "{protocol}"')
     for old in ("ministry", "cb", "north", "south"):

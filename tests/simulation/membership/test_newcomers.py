@@ -9,7 +9,7 @@ from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text
 
 TAKEOVER = """
-schema = 5
+schema = 6
 name = "takeover"
 duration = "8s"
 validators = 4
@@ -37,6 +37,7 @@ def outcome(*settings):
 
 
 @pytest.mark.slow
+# Old version: up to rules version 7, one authority could register another.
 @pytest.mark.parametrize("setting", ["schema=4", "genesis.rules_version=7"])
 def test_older_rules_allow_the_takeover_with_a_warning(setting):
     assert outcome(setting) == (4, [], ["authority"])

@@ -12,6 +12,7 @@ from chainsim.trace.records import Executed, SeatDecided
 from consensus.settings import Settings
 from nodes.ledger.values.details import TOO_FEW_REMAIN
 from nodes.ledger.values.receipts import EPOCH_END
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import load_text
 
 pytestmark = pytest.mark.slow
@@ -41,6 +42,7 @@ def simulate(text, *settings):
     return result, endings, list(ends_us.values())
 
 
+@pytest.mark.diagonal
 @both_protocols
 @pytest.mark.parametrize("timing", ["", 'at = "1s", ', 'at = "1s", wait = false, '])
 def test_changes_keep_their_order_and_each_ends_with_its_epoch(protocol, timing):
@@ -85,7 +87,7 @@ def test_a_timed_change_passes_an_open_payment_but_no_change_of_the_chain(earlie
     settings = (
         "clients.patience=60s",
         "duration=40s",
-        f"genesis.rules_version={11 if earlier == UPGRADE else 12}",
+        f"genesis.rules_version={11 if earlier == UPGRADE else LATEST_RULES}",
     )
     result, endings, _ = simulate(text, *settings)
     assert (endings[-1].at_us < 21 * SECOND_US) == passes
@@ -169,11 +171,13 @@ def test_a_refused_admission_names_the_rules_under_which_a_small_network_grows()
 
 
 def test_a_typed_change_first_upgrades_older_rules():
+    # Old version: the verb needs rules version 12.
     c = cluster(scenario=load_text(NETWORK + "genesis.rules_version = 11"))
     assert c.party("v1").configure(leaders=["v2", "v3"]).ok
     assert c.leader == "v2"
 
 
+@pytest.mark.diagonal
 @both_protocols
 @pytest.mark.parametrize("crashed", ["", "v0", "second"])
 def test_a_network_of_one_validator_grows_to_four(protocol, crashed):
@@ -223,6 +227,7 @@ steps = [
 """
 
 
+@pytest.mark.diagonal
 @both_protocols
 @pytest.mark.parametrize("via", ["", ', via = "c"'])
 def test_a_client_that_knows_only_the_dead_founder_loses_one_timeout_at_most(protocol, via):

@@ -15,6 +15,7 @@ from chainsim.runs.play import Play
 from consensus.common.ballot import Ballot
 from consensus.pbft.normal_case import NormalCase
 from scenarios.loader import load_text
+from tests.cases import sized
 from tests.mutants.edits import table
 from tests.properties.governed_markets import governed_market
 from tests.simulation.stories.event_table import events
@@ -34,7 +35,7 @@ from tests.unit.dashboard.support import (
 pytestmark = pytest.mark.slow
 
 MARKET = """
-schema = 5
+schema = 6
 name = "roster"
 duration = "60s"
 consensus = {{ signatures = "fast", checkpoint_interval = 1, window = 8 }}
@@ -116,7 +117,12 @@ def test_a_typed_byzantine_fault_switches_on_the_check_of_reports():
 
 
 @pytest.mark.parametrize(
-    "fault", ["behaviour=equivocate", "node=v2 behaviour=twins", "nodes=v1,v2 behaviour=collude"]
+    "fault",
+    [
+        "node=v2 behaviour=twins",
+        "nodes=v1,v2 behaviour=collude",
+        *sized([], ["behaviour=equivocate"]),
+    ],
 )
 def test_a_typed_byzantine_fault_gives_the_result_of_its_file_in_one_execution(fault):
     run = live()
@@ -228,6 +234,7 @@ def test_the_dashboard_lists_a_newcomer_only_once_it_has_started():
     assert "east" not in run.model.info.ids
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_a_validator_that_turns_while_it_lags_need_not_vote_again():
     # In this market, south misses a block in a crash, and turns before it is back.
     assert chainsim.run(chainsim.load(governed_market(1179))).failures == ()

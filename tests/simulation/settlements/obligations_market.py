@@ -5,7 +5,7 @@ from scenarios.loader import load_text
 from scenarios.schema import Scenario
 
 MARKET = """
-schema = 1
+schema = 6
 name = "market"
 duration = "30s"
 validators = 4

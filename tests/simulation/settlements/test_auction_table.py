@@ -52,6 +52,7 @@ def test_auction_table_shows_the_cash_that_each_bid_paid(
 
 def test_the_notes_name_accepted_bids_that_rounding_leaves_unsold(tmp_path: Path) -> None:
     bids = bid("bank-a", 6000) + bid("bank-b", 6000)
+    # Old version: from rules version 3, such small allotments are rounded to denominations.
     settings = ('genesis.policies.pro_rata_step="5000.00 USD"', "genesis.rules_version=2")
     summary = run_recorded(story(auction(bids, 12, 4000), settings=settings), tmp_path, "off")
     assert realised(summary.settlement.auctions[0]) == ["0.000", "0.000"]

@@ -25,7 +25,7 @@ from tests.unit.cli.printed import told
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 MARKET = """
-schema = 4
+schema = 6
 name = "small-credit"
 duration = "44h"
 validators = 4

@@ -79,6 +79,7 @@ def test_a_refusal_that_an_expectation_counts_has_failed_without_any_fault():
     assert run(transfer(12, "elm", "birch", 7), counted).money.count("failed") == 1
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("kind", ["crash", "isolate"])
 @pytest.mark.parametrize(
     ("settings", "parties"),
@@ -110,6 +111,7 @@ def test_a_late_payment_names_both_its_sender_and_the_bank_that_did_not_open_the
     assert harm(pay(35, 5), away(("cb", 20, 41), ("alder birch", 20, 42))) == (5, ["alder cb"])
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("tx", ["TRANSFER", "PAYMENT_QUEUE"])
 @pytest.mark.parametrize(
     ("amounts", "parties"),

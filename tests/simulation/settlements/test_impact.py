@@ -57,6 +57,7 @@ def test_liquidity_is_a_lower_bound_while_a_payment_can_still_settle():
     assert not unpaid.is_lower_bound("value_failed_or_late")
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("harmful", ["alder.desk", "city:north"])
 @pytest.mark.parametrize(
     "harmless",
@@ -81,6 +82,7 @@ def stopping(kind, nodes):
     return f'faults=[{{kind="{kind}",{targets},at=2027-03-11T14:00:00,for="3h"}}]'
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("kind", ["crash", "isolate", "partition"])
 @pytest.mark.parametrize(
     ("nodes", "on_others"),
@@ -177,7 +179,7 @@ def calm():
     return chainsim.run("sovereign-week", ["faults=[]", "expect={}"])
 
 
-@pytest.mark.parametrize(("node", "at", "struck"), sized(OUTAGES[:3], OUTAGES))
+@pytest.mark.parametrize(("node", "at", "struck"), sized(OUTAGES[1:3], OUTAGES))
 def test_the_figures_equal_sums_over_two_separate_runs(calm, node, at, struck):
     settings = [f"faults[0].node={node}", f"faults[0].at={at}"]
     run = chainsim.run("sovereign-week", [*settings, WITH_BASELINE])

@@ -28,7 +28,7 @@ TAX = 'terms = { tax = { account = "sbp/tax", rate = 15%s } }'
 MORE_SERIES = f"""{BOND}, {TAX % ""} }},
 {{ id = "T", instrument = "bill", denomination = "100.00 USD", issuer_account = "mof/cash", \
 issue_date = 2025-12-04, maturity_date = 2026-03-04, {TAX % ", issue_price = 96"} }},
-{{ id = "G", instrument = "commodity", denomination = "1 G", issuer_account = "mof/cash", \
+{{ id = "G", instrument = "commodity", denomination = "0.001 G", issuer_account = "mof/cash", \
 issue_date = 2026-03-02, metal = "gold", currency = "USD"
 """.strip()
 COUPON = 'series = "B", number = 1'
@@ -37,13 +37,17 @@ COUPON = 'series = "B", number = 1'
 def market(commodity: str = "gold") -> Scenario:
     """A paid coupon of 300 and an unpaid bill of 1,000 with a discount of 40, both taxed at 15 %;
     1.5 ounces of gold sold at 4,000; a token sold for euros."""
-    text = (MARKET % MORE_SERIES).replace('"1000000 B"', '"1000000 B", "100000 T", "2000 USDC"')
+    text = (MARKET % MORE_SERIES).replace(
+        '"10000.00 USD B"', '"10000.00 USD B", "1000.00 USD T", "2000 USDC"'
+    )
     text = text.replace('"EUR"]', '"EUR", "USDC"]\ndecimals = { USDC = 6 }')
     text = text.replace("parties = [", 'parties = [{ id = "vault", role = "vault" },')
     steps = (
         step(1, "sbp", "PRICE_FIX", 'date = 2026-03-02, metal = "gold", price = 4000'),
-        step(1, "vault", "VAULT_ATTEST", 'series = "G", bars = [{serial="b", fine_units=1500}]'),
-        offer(12).replace("1000000 B", "1500 G").replace("price = 100", "price = 4000"),
+        step(
+            1, "vault", "VAULT_ATTEST", 'series = "G", bars = [{serial="b", fine_units="1.5 oz"}]'
+        ),
+        offer(12).replace("10000.00 USD B", "1.500 G").replace("price = 100", "price = 4000"),
         trade("1000.000001 USDC", "900.00 EUR", 3, 12),
         step(22, "sbp", "COUPON_DECLARE", COUPON),
         step(23, "sbp", "COUPON_PAY", COUPON),

@@ -19,6 +19,7 @@ from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.support.exit_codes import ExitCode
 from nodes.ledger.execution import Ledger
 from scenarios.loader import load
+from tests.cases import sized
 from tests.simulation.settlements.obligations_market import OVERDRAWN, scenario, totals
 from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import in_view, live, screen, tile, until
@@ -62,7 +63,7 @@ def test_unpaid_coupon_appears_in_every_output_even_if_it_was_never_declared(
 @pytest.mark.parametrize(
     "settings",
     [
-        ("workload[0].count=3", "duration=15s"),
+        ("workload[0].count=3", "duration=15s", "ends_with_work=true"),
         ('faults=[{kind="crash",nodes=["v0","v1"],at="2s"}]', "expect.liveness=ignore"),
     ],
     ids=["the run ends with the payment day", "the ledger never opens the payment day"],
@@ -110,7 +111,7 @@ STATES = {
 }
 
 
-@pytest.mark.parametrize("seed", range(1, 6))
+@pytest.mark.parametrize("seed", range(1, sized(3, 6)))
 def test_obligations_of_random_markets_agree_with_the_ledgers_state(seed: int) -> None:
     simulation = build(load("explore-money", seed=seed))
     result = simulation.run()
@@ -168,7 +169,7 @@ tx = "OFFER_OPEN"
 expect_code = "OK"
 [workload.steps.body]
 id = "o"
-amount = "20000000 PIB-5Y-05MAR2024"
+amount = "200000.00 PKR PIB-5Y-05MAR2024"
 price = 90.0
 settlement_date = 2021-03-05
 """ + "".join(
@@ -180,7 +181,7 @@ tx = "SUBSCRIBE"
 expect_code = "OK"
 [workload.steps.body]
 offer = "o"
-amount = "20000000 PIB-5Y-05MAR2024"
+amount = "200000.00 PKR PIB-5Y-05MAR2024"
 cash_account = "{client}/main"
 securities_account = "{client}/main"
 """
@@ -234,7 +235,7 @@ terms = { coupon_type = "floating", frequency = 2, day_count = "30/360" }
 
 [[genesis.accounts]]
 id = "bank-a/bonds"
-balance = ["5000000 FRN"]
+balance = ["5000000 JPY FRN"]
 """
 FIXING = """
 [[workload]]
@@ -270,7 +271,7 @@ id = "NEW"
 instrument = "pib"
 issue_date = 2020-03-08
 maturity_date = 2021-03-08
-denomination = 10000000
+denomination = "100000.00 PKR"
 issuer_account = "mof/cash"
 coupon = 10.0
 """
@@ -288,7 +289,9 @@ def test_a_series_issued_during_the_run_owes_its_coupon_and_face_value() -> None
 
 def test_a_queued_payment_is_not_settled_while_it_waits() -> None:
     queued = OVERDRAWN.replace("TRANSFER", "PAYMENT_QUEUE")
-    result = build(scenario("workload[0].count=1", "duration=4s", more=queued)).run()
+    result = build(
+        scenario("workload[0].count=1", "duration=4s", "ends_with_work=true", more=queued)
+    ).run()
     assert totals(result) == [("payment", "unpaid", 1, 900_000 * MILLION)]
     assert (result.value_date.total, result.value_date.unsettled) == (1, 1)
 

@@ -14,6 +14,7 @@ from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.rows import issuer, offers
 from chainsim.runs.build import build
 from nodes.ledger.issuance import auction_book
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.schema import Scenario
 from tests.simulation.stories.money_stories import (
     COUPONS,
@@ -52,7 +53,7 @@ def owed(result: RunResult, kind: str) -> list[tuple[object, ...]]:
 def test_an_undated_trade_is_due_on_the_day_of_its_acceptance(
     accepted: int, settles: int | None, outcome: str, due: date | None
 ) -> None:
-    result = build(story(COUPONS, trade("1000000 B", "10290.00 USD", accepted, settles))).run()
+    result = build(story(COUPONS, trade("10000.00 USD B", "10290.00 USD", accepted, settles))).run()
     assert [(it.outcome, it.due.date) for it in result.owed if it.kind == "trade"] == [
         (outcome, due)
     ]
@@ -106,11 +107,11 @@ def test_an_overdue_buy_back_owes_the_interest_since_the_last_coupon(
 
 
 def test_a_market_claim_that_is_paid_in_cash_is_an_obligation() -> None:
-    result = build(story(COUPONS, trade("1000000 B", "10290.00 USD", 3, 32))).run()
+    result = build(story(COUPONS, trade("10000.00 USD B", "10290.00 USD", 3, 32))).run()
     assert (owed(result, "claim"), result.ok) == ([("on-time", "bank-b/a", 30_000)], True)
 
 
-@pytest.mark.parametrize(("version", "cents"), [(3, 100_262_500), (2, 100_412_500)])
+@pytest.mark.parametrize(("version", "cents"), [(LATEST_RULES, 100_262_500), (2, 100_412_500)])
 def test_allotment_obligation_shows_the_cash_amount_that_was_actually_paid(
     version: int, cents: int
 ) -> None:
@@ -182,7 +183,7 @@ def cancelled_offer(*settings: str) -> Scenario:
         (unlisted_refunds, cancelled_offer, "releases 10,298.34 USD of ann/a"),
     ],
 )
-@pytest.mark.parametrize("version", [3, 2])
+@pytest.mark.parametrize("version", [LATEST_RULES, 2])
 def test_wrong_obligation_fails_only_the_obligations_check_and_only_from_rules_version_3(
     bug: Callable[[pytest.MonkeyPatch], None],
     make: Callable[[str], Scenario],
@@ -193,7 +194,7 @@ def test_wrong_obligation_fails_only_the_obligations_check_and_only_from_rules_v
     bug(monkeypatch)
     result = build(make(f"genesis.rules_version={version}")).run()
     assert words in check(result).detail
-    assert [it.name for it in result.checks if not it.ok] == ["obligations"] * (version == 3)
+    assert [it.name for it in result.checks if not it.ok] == ["obligations"] * (version >= 3)
     assert (result.ok, len(check(result).notes)) == (version == 2, version == 2)
 
 

@@ -33,7 +33,7 @@ def down(nodes, hour, until=None):
 
 
 def run(workloads, *settings):
-    scenario = load_text(MARKET + workloads, overrides=settings)
+    scenario = load_text(MARKET + workloads, overrides=("expect.refusals=report", *settings))
     summary = summarise(scenario, build(scenario, memoise=True).run(), 0)
     assert len(headline(summary)) <= MAX_PHRASES + 1
     return summary
@@ -63,6 +63,7 @@ def test_lost_trade_is_amber_but_meets_the_expectation_that_binding_obligations_
     assert (summary.exit_code, summary.outcome.tone) == (0, "warning")
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("faults", ["faults=[]", down("alder", 9, 13), down("alder", 9)])
 @pytest.mark.parametrize(
     "workloads",
@@ -169,7 +170,8 @@ def test_wait_for_funds_in_both_runs_is_not_attributed_to_the_outage():
 def test_changed_balance_is_not_blamed_on_an_outage_that_only_delayed_a_payment():
     """Without an exchange rate the offer never settles, so only birch's reservation differs."""
     faults = down("birch", 9, 14)[:-1] + "," + down(QUORUM, 35, 37).removeprefix("faults=[")
-    summary = run(OFFER + pay(36, 5), faults, WITH_BASELINE, "workload[0].per_usd={}")
+    cap = ('genesis.policies.programme_cap="9000.00 USD"', "genesis.series[0].per_usd=0")
+    summary = run(OFFER + pay(36, 5), faults, WITH_BASELINE, *cap, "workload[0].per_usd={}")
     assert "2 balances; cause: birch was absent" in verdict(summary)
 
 
@@ -202,7 +204,7 @@ def test_order_that_others_replace_in_part_fails_only_with_what_stays_unsold(fau
 @pytest.mark.parametrize(
     "limit",
     [
-        'genesis.policies.programme_cap="1000.00 USD"',
+        'genesis.policies.programme_cap="4000.00 USD"',
         'genesis.series[1].rules.supply_limit="1000.00 EUR"',
     ],
 )

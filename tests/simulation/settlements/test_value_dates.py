@@ -27,6 +27,7 @@ def counts(result):
     return counted.on_time, counted.late, counted.refused + counted.unsettled
 
 
+@pytest.mark.diagonal
 @OPENINGS
 @pytest.mark.filterwarnings("ignore:.*when the market is closed")
 @pytest.mark.parametrize(

@@ -10,9 +10,11 @@ from tests.simulation.faults.disturbances import DISTURBANCES
 SPAN = range(5_000_000, 500_300_000)
 """The time of the faults. Payments come before it, near both of its ends, and after it."""
 SCENARIO = """
-schema = 3
+schema = 6
 name = "idle-faults"
+calendar.day = "20s"
 duration = "600s"
+ends_with_work = true
 validators = 4
 network = { jitter = 0, latency = { kind = "constant", value = "7ms" } }
 consensus = { signatures = "fast", checkpoint_interval = 2 }
@@ -25,7 +27,8 @@ genesis.parties = [
 expect.safety = "ignore"
 genesis.accounts = [{ id = "mallory/cash", owner = "mallory", balance = ["1000.00 PKR"] }]
 """ + "".join(
-    f'[[workload]]\nkind = "transfers"\nrate = "1/s"\nstart = "{start}s"\nstop = "{start + 1}s"\n'
+    f'[[workload]]\nkind = "transfers"\narrivals = "even"\nrate = "1/s"\n'
+    f'start = "{start}s"\nstop = "{start + 1}s"\n'
     'between = ["dealer-a/cash", "dealer-b/cash"]\n'
     for start in (3, 7, 8, 495, 501)
 )

@@ -12,14 +12,16 @@ pytestmark = pytest.mark.slow
 
 LONG_STALL = 1_000
 SCENARIO = """
-schema = 1
+schema = 6
 name = "halt"
+calendar.day = "20s"
 duration = "1h"
+ends_with_work = true
 validators = 4
 network.jitter = 0
 expect = {{ safety = "ignore", liveness = "ignore" }}
 consensus = {{ protocol = "{protocol}", signatures = "fast" }}
-workload = [{{ kind = "transfers", rate = "1/s", start = "11s", stop = "13s" }}]
+workload = [{{ kind = "transfers", arrivals = "even", rate = "1/s", start = "11s", stop = "13s" }}]
 [[faults]]
 kind = "byzantine"
 behaviour = "silent"

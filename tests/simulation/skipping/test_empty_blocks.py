@@ -20,9 +20,11 @@ pytestmark = pytest.mark.slow
 
 SECOND = 1_000_000
 SCENARIO = """
-schema = 2
+schema = 6
 name = "empty-blocks"
+calendar.day = "20s"
 duration = "1h"
+ends_with_work = true
 validators = 4
 cities = ["islamabad", "karachi", "dubai"]
 genesis.include = "cash"
@@ -30,11 +32,13 @@ consensus.protocol = "besu"
 consensus.signatures = "fast"
 consensus.checkpoint_interval = 4
 workload = [
-  { kind = "transfers", rate = "2/s", start = "15010ms", stop = "16s" },
-  { kind = "transfers", rate = "2/s", start = "45700ms", stop = "47s" },
+  { kind = "transfers", arrivals = "even", rate = "2/s", start = "15010ms", stop = "16s" },
+  { kind = "transfers", arrivals = "even", rate = "2/s", start = "45700ms", stop = "47s" },
 ]
 """
-PAYMENT = 'workload = [{ kind = "transfers", rate = "1/s", start = "15010ms", stop = "16s" }]'
+PAYMENT = """workload = [
+  { kind = "transfers", arrivals = "even", rate = "1/s", start = "15010ms", stop = "16s" },
+]"""
 
 
 @pytest.fixture(autouse=True)

@@ -15,12 +15,14 @@ pytestmark = pytest.mark.slow
 
 SECOND = 1_000_000
 QUIET = """
-schema = 4
+schema = 6
 name = "quiet"
+calendar.day = "20s"
 duration = "2h"
+ends_with_work = true
 validators = 4
 consensus.signatures = "fast"
-workload = [{ kind = "transfers", rate = "20/h", start = "10s", stop = "400s" }]
+workload = [{ kind = "transfers", arrivals = "even", rate = "20/h", start = "10s", stop = "400s" }]
 """
 CRASH = 'faults=[{kind="crash", node="v0", at="100s", for="150s"}]'
 PAXOS = "consensus.protocol=chainsim.examples.paxos:Paxos"

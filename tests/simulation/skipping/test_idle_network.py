@@ -13,13 +13,15 @@ from tests.cases import sized
 pytestmark = pytest.mark.slow
 
 SCENARIO = """
-schema = 1
+schema = 6
 name = "idle"
+calendar.day = "20s"
 duration = "1h"
+ends_with_work = true
 validators = 4
 consensus = {{ protocol = "{protocol}", signatures = "fast", checkpoint_interval = 2 }}
 network.latency = {{ kind = "uniform", low = "5ms", high = "25ms" }}
-workload = [{{ kind = "transfers", rate = "6/m", start = "2s", stop = "13s" }}]
+workload = [{{ kind = "transfers", arrivals = "even", rate = "6/m", start = "2s", stop = "13s" }}]
 faults = [{faults}]
 """
 """Blocks at 2 s and 12 s; the second is a checkpoint. STATUS has backed off before it."""
@@ -99,6 +101,7 @@ def test_back_off_does_not_slow_catching_up(protocol: str, case: str) -> None:
     assert max(after) <= max(before) + 2 * MAX_LATENCY_US
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize("faults", ["", fault("crash", V3, ends=False)], ids=["all-up", "one-down"])
 def test_an_idle_hour_takes_few_events(protocol: str, faults: str) -> None:

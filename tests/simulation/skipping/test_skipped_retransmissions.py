@@ -16,9 +16,11 @@ pytestmark = pytest.mark.slow
 
 SECOND = 1_000_000
 SCENARIO = """
-schema = 3
+schema = 6
 name = "busy-outage"
+calendar.day = "20s"
 duration = "900s"
+ends_with_work = true
 validators = 4
 cities = ["islamabad", "karachi", "dubai"]
 network.jitter = 0.000001  # random, but less than a microsecond

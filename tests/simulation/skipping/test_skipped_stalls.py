@@ -14,15 +14,17 @@ from tests.properties.relations import as_if_long
 
 SECOND = 1_000_000
 SCENARIO = """
-schema = 1
+schema = 6
 name = "stall"
+calendar.day = "20s"
 duration = "5h"
+ends_with_work = true
 cities = ["islamabad", "karachi", "dubai"]
 network.jitter = 0
 consensus.signatures = "fast"
 workload = [
-  { kind = "transfers", rate = "1/s", start = "1s", stop = "3s" },
-  { kind = "transfers", rate = "1/s", start = "21s", stop = "22s" },
+  { kind = "transfers", arrivals = "even", rate = "1/s", start = "1s", stop = "3s" },
+  { kind = "transfers", arrivals = "even", rate = "1/s", start = "21s", stop = "22s" },
 ]
 """
 PROTOCOLS = {
@@ -49,6 +51,7 @@ def stalled(protocol: str, stall: str, length: str) -> Scenario:
     return load_text("\n".join((SCENARIO, "validators = 4", PROTOCOLS[protocol], faults)))
 
 
+@pytest.mark.diagonal
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 @pytest.mark.parametrize(("stall", "seed"), sized([("split", 1)], list(product(STALLS, range(5)))))

@@ -29,9 +29,11 @@ pytestmark = pytest.mark.slow
 SECOND = 1_000_000
 NEVER_NS = 1 << 62
 SCENARIO = """
-schema = 1
+schema = 6
 name = "idle"
+calendar.day = "20s"
 duration = "900s"
+ends_with_work = true
 validators = 4
 cities = ["islamabad", "karachi", "dubai"]
 network.jitter = 0
@@ -40,9 +42,9 @@ consensus.checkpoint_interval = 2
 consensus.request_timeout = "500ms"
 consensus.view_change_timeout = "500ms"
 workload = [
-  { kind = "transfers", rate = "1/s", start = "1s", stop = "4s" },
-  { kind = "transfers", rate = "1/s", start = "21s", stop = "22s" },
-  { kind = "transfers", rate = "20/s", start = "501s", stop = "502s" },
+  { kind = "transfers", arrivals = "even", rate = "1/s", start = "1s", stop = "4s" },
+  { kind = "transfers", arrivals = "even", rate = "1/s", start = "21s", stop = "22s" },
+  { kind = "transfers", arrivals = "even", rate = "20/s", start = "501s", stop = "502s" },
 ]
 """
 

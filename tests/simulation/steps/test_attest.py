@@ -41,6 +41,7 @@ def raw_report(at: str, tonnes: int) -> dict:
 def reported(report, tonnes: int, *steps: dict, **fields) -> dict:
     """A market under rules 11, whose vault reports at 5 s."""
     document = with_vault(report("5s", tonnes), *steps, **fields)
+    # Old version: these tests are about the reports of rules version 11, and the upgrade to it.
     document["genesis"]["rules_version"] = 11
     return document
 
@@ -105,6 +106,7 @@ REDEMPTION = {"series": "WHEAT", "account": "north/cash", "amount": "100 tonnes"
 RAW_REDEMPTION = {"from": "north", "tx": "COMMODITY_REDEEM", "body": REDEMPTION}
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("wait", [{}, {"wait": False}])
 @pytest.mark.parametrize(
     "redemption",

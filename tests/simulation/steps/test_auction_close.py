@@ -5,6 +5,7 @@ import pytest
 from chainsim.results.figures.money.market import settlement
 from chainsim.results.history.receipts import receipts_of
 from chainsim.runs.build import build
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import load
 from tests.properties import sales
 from tests.properties.sales import CLOSE_MS, auction, censor
@@ -172,7 +173,7 @@ def test_bid_from_a_script_counts_in_the_auction_of_a_workload():
     assert allotted(sell(f"{auction(BIDS[0])}, {script(bid)}")) == ALL
 
 
-@pytest.mark.parametrize("version", [2, 4])
+@pytest.mark.parametrize("version", [2, LATEST_RULES])
 def test_probe_counts_neither_as_a_request_nor_as_a_refusal(version):
     crash, rules = down("a", "36000030ms", "13h"), [f"genesis.rules_version={version}"]
     result = sell(auction(*BIDS), crash, settings=rules)

@@ -13,7 +13,7 @@ from scenarios.loader import load_text
 from scenarios.plan.submissions import plan_of
 
 MARKET = """
-schema = 4
+schema = 6
 name = "backlog"
 seed = 3
 duration = 2027-03-01T23:00:00
@@ -74,6 +74,7 @@ def test_backlog_after_a_halt_needs_no_extra_liquidity_whenever_it_ends():
     assert [row.money.impact("EUR").figure("extra_liquidity") for row in rows] == [0, 0]
 
 
+# Old version: up to schema 3, transfers had no order.
 @pytest.mark.parametrize("setting", ["schema=3", "calendar.day=1h", "ordered=false"])
 def test_transfers_have_no_order_in_older_schemas_and_compressed_days(setting):
     plan = plan_of(load(setting))
@@ -87,7 +88,7 @@ def test_variant_of_a_shipped_stress_test_has_the_same_workloads_as_its_base(bas
 
 
 SLOW_NETWORK = """
-schema = 4
+schema = 6
 name = "slow"
 duration = "60s"
 validators = 4

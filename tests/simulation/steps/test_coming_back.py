@@ -77,6 +77,7 @@ def test_auction_keeps_its_bids_when_all_clients_were_cut_off(second):
     assert not result.measures.tables.requests.absent
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("fault", [down("a", "7h", "15h"), outage("7h", "15h")], ids=["a", "all"])
 @pytest.mark.parametrize("queued_at", ["8h", "10h"])
 def test_payment_gets_money_that_comes_late_through_a_queue(queued_at, fault):

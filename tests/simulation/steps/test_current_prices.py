@@ -15,6 +15,7 @@ from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Predecessor
 from nodes.ledger.outcomes.current_prices import CurrentPrices
 from nodes.ledger.succession import successor_of
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.loading.user_notation.scenario_toml import resolved_toml
 from scenarios.plan.context import cheap_context
 from scenarios.plan.order import body_of
@@ -100,6 +101,7 @@ def test_a_bill_keeps_the_yield_of_its_issue_and_so_rises_to_par():
 
 def test_earlier_rules_keep_the_prices_that_they_had():
     steps = issue("5s", "BILL", price="97.45%"), sale("25s", "BILL")
+    # Old version: current prices came with rules version 13.
     assert cents_paid(market(*steps, rules_version=12)) == [1_000_000]
 
 
@@ -254,7 +256,7 @@ def test_a_delayed_issue_does_not_undo_a_later_fix():
     assert dict(mint.data)["price_e4"] == "30000000"
 
 
-@pytest.mark.parametrize("version", [12, 13])
+@pytest.mark.parametrize("version", [12, LATEST_RULES])
 def test_a_fix_from_the_kit_binds_later_steps_and_is_saved(version):
     document = market(issue("5s", "GOLD"), sale("45s", "GOLD"), workload=(DAYS,))
     document["genesis"]["parties"].append({"id": "fca", "role": "licensor"})

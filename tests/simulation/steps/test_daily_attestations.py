@@ -4,6 +4,7 @@ import pytest
 
 import chainsim
 from chainsim.testing import cluster
+from nodes.ledger.versions import LATEST_RULES
 from tests.simulation.steps.vault_market import receipts
 
 OUNCE = 1000
@@ -47,7 +48,8 @@ def attested_ounces(document: dict) -> list[float | str]:
     ]
 
 
-@pytest.mark.parametrize("version", [9, 12])
+@pytest.mark.diagonal
+@pytest.mark.parametrize("version", [9, LATEST_RULES])
 @pytest.mark.parametrize(
     ("fields", "ounces"),
     [

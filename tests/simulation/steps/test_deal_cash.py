@@ -4,6 +4,7 @@ import pytest
 
 import chainsim
 from chainsim.testing import WrongUse, cluster
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import brief_toml
 from tests.simulation.steps.second_accounts import ISSUE, PURCHASE, SALE, as_stored, document
 from tests.simulation.steps.verb_market import codes
@@ -251,7 +252,7 @@ def test_a_users_file_that_begins_like_a_find_is_refused():
     tables = {"schema": 6, "name": "mine", "seed": 1} | document(workload=[SPENDING])
     tables["workload"].append({"kind": "verbs", "steps": [SALE]})
     del tables["steps"]
-    tables["genesis"]["rules_version"] = 12
+    tables["genesis"]["rules_version"] = LATEST_RULES
     with pytest.raises(chainsim.Refused, match="proceeds_to"):
         chainsim.load(tables)
 

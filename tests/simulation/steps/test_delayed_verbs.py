@@ -34,6 +34,7 @@ def for_a_day(verb, fault, *more):
 # A failed verb has no later effect
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("order", ORDERS)
 @pytest.mark.parametrize(
     ("verb", "absent", "types"),
@@ -82,6 +83,7 @@ def test_failed_verb_lists_the_changes_that_it_has_made():
 # A step waits for a move's new account
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("order", ORDERS)
 @pytest.mark.parametrize(
     ("step", "change"),
@@ -160,6 +162,7 @@ def remarks(run):
     return [line.covered for line in run.summary.expectations if line.subject == "verb"]
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("expel_order", ORDERS)
 @pytest.mark.parametrize("admit_order", ORDERS)
 @pytest.mark.parametrize(("node", "at"), [("south", "10050ms"), ("east", "10001ms")])

@@ -5,6 +5,7 @@ import trio
 
 import chainsim
 from chainsim.testing import WrongUse
+from nodes.ledger.versions import LATEST_RULES
 from tests.simulation.steps.limited_market import market, outcomes, ran, sale, sell, started
 from tests.simulation.steps.vault_market import after, codes, with_vault
 from tests.unit.cli.printed import told
@@ -31,6 +32,7 @@ def test_each_authority_finds_a_second_one_to_sign(sender, code):
 
 def test_the_kit_upgrades_once_and_its_saved_run_repeats():
     document = market()
+    # Old version: the kit must upgrade rules that lack halts.
     document["genesis"]["rules_version"] = 9
     net = started(document)
     with pytest.raises(WrongUse, match="unknown series"):
@@ -46,9 +48,9 @@ def test_the_kit_upgrades_once_and_its_saved_run_repeats():
 @pytest.mark.parametrize(
     ("subject", "value", "version", "message"),
     [
-        ("BOND", "stop", 12, "BOND is debt"),
-        ("ledger", "allow", 12, "always stops redemptions"),
-        ("WHEAT", "no", 12, "stop"),
+        ("BOND", "stop", LATEST_RULES, "BOND is debt"),
+        ("ledger", "allow", LATEST_RULES, "always stops redemptions"),
+        ("WHEAT", "no", LATEST_RULES, "stop"),
         ("WHEAT", "stop", 11, "halt WHEAT redemptions stop needs rules version 12"),
     ],
 )
@@ -89,6 +91,7 @@ def test_a_redemption_waits_for_a_delayed_end_of_the_stop_if_asked_to():
     assert codes(after("55s", document), "COMMODITY_REDEEM") == ["OK"]
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("reference", [{}, {"reference": "r"}])
 @pytest.mark.parametrize("absence", ["4s", "30s"])
 def test_a_sale_after_a_delayed_resume_succeeds(absence, reference):

@@ -79,7 +79,8 @@ def test_an_issue_and_a_sale_use_the_latest_fixing(workload, price):
 def test_a_scripts_price_replaces_that_of_the_workload_from_its_day_on(changes, prices):
     daily = {"kind": "commodity", "series": "GOLD", "price": 3000}
     document = market(LATER, SALE) | {"workload": [daily, script(SCRIPTED | changes)]}
-    if changes.get("expect_code") == "E_DUP":  # Later rules refuse no second fixing.
+    if changes.get("expect_code") == "E_DUP":
+        # Old version: later rules refuse no second fixing.
         document["genesis"]["rules_version"] = 12
     bodies = map(body_of, plan_of(load(document)))
     assert [body.price_e4 // 10**4 for body in bodies if type(body) is tx.PriceFixing] == prices

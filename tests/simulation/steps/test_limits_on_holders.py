@@ -183,6 +183,7 @@ def test_14_a_recovered_key_keeps_the_counts_and_the_holding_period():
 
 def test_15_rules_9_refuse_even_a_limit_of_zero_until_they_are_upgraded():
     document = market()
+    # Old version: limits on holders came with rules version 10.
     document["genesis"]["rules_version"] = 9
     net = started(document)
     ministry, body = net.party("ministry"), {"series": "BOND", "max_investors": 0}

@@ -32,6 +32,7 @@ def ran(steps, faults=(), duration="5m"):
     return chainsim.run(document)
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("is_timed", [False, True], ids=["without at", "due in an outage"])
 @pytest.mark.parametrize("name", CYCLES)
 def test_three_times_the_verbs_take_about_three_times_the_work(name, is_timed, monkeypatch):

@@ -26,7 +26,6 @@ calendar = { start = 2027-03-15, day = "24h" }
 
 [genesis]
 include = "none"
-rules_version = 9
 currencies = ["USD"]
 parties = [
   { id = "mof", role = "ministry", balance = ["50000 USD"] },
@@ -208,6 +207,7 @@ def test_a_session_saved_after_a_refusal_for_lack_of_a_day_keeps_it(tmp_path):
 
 
 def test_an_older_schema_warns_with_the_steps_path():
+    # Old version: up to schema 5, the loader opens no business days for a step that needs one.
     text = text_of(schema=5, steps=[PARTIES | {"pay": "1 USD"}, PARTIES | {"pay": "1 USD SLOW"}])
     with pytest.warns(chainsim.ScenarioWarning) as caught:
         assert not has_days(chainsim.load(text))

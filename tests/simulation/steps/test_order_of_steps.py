@@ -27,8 +27,8 @@ pytestmark = pytest.mark.slow
 CHAIN = script(pay("9h", "a", "b"), pay("10h", "b", "c"))
 GOLD_SALE = """
 { kind = "commodity", start = "0s", series = "GOLD", price = 4389.32 },
-{ kind = "offer", series = "GOLD", amount = "9000 GOLD", price = 4400, accounts = ["c/main"], \
-min_order = "2500 GOLD", start = "1h", close = "64h", settle_after = "9h" }"""
+{ kind = "offer", series = "GOLD", amount = "9.000 GOLD", price = 4400, accounts = ["c/main"], \
+min_order = "2.500 GOLD", start = "1h", close = "64h", settle_after = "9h" }"""
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
@@ -213,7 +213,9 @@ def test_steps_delayed_by_an_outage_do_not_overflow_the_client_queue_afterwards(
 
 
 def test_dropped_transaction_turns_the_outcome_into_a_warning():
-    load = '{ kind = "transfers", rate = "2000/s", start = "1s", stop = "1050ms" }'
+    load = (
+        '{ kind = "transfers", arrivals = "even", rate = "2000/s", start = "1s", stop = "1050ms" }'
+    )
     settings = ["consensus.limits.client_queue=5", "genesis.policies.request_window=4"]
     outcome = outcome_of(run(load, duration="1m", settings=settings))
     assert (outcome.tone, outcome.concerns) == ("warning", ("failed", "dropped", "behind"))

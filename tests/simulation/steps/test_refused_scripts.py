@@ -48,6 +48,7 @@ def test_refusal_fails_the_run_and_names_the_remedy():
         ([OVERDRAFT | {"expect_code": "E_FREE_BAL"}], {}, 0),
         ([OVERDRAFT], {"expect": RECEIPTS}, 0),
         ([OVERDRAFT], {"expect": {"refusals": "report"}}, 0),
+        # Old version: up to schema 5, a refusal was only listed.
         ([OVERDRAFT], {"schema": 5}, 0),
         ([ANY], {}, 0),
         ([ANY], {"expect": {"refusals": "named"}}, 0),

@@ -5,6 +5,7 @@ import pytest
 import chainsim
 from chainsim.results.values.changes import Cause
 from chainsim.testing import WrongUse
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.market.genesis import rules_version
 from tests.simulation.steps.limited_market import (
     MILLION,
@@ -57,6 +58,7 @@ def test_a_limit_abroad_needs_the_country_of_the_issuer():
 
 
 def test_a_file_of_schema_5_with_the_verb_gets_rules_10_unless_it_pins_older_ones():
+    # Old version: an older schema gets the lowest rules that its steps need.
     assert rules_version(chainsim.load(market(schema=5))) == 8
     assert rules_version(chainsim.load(market(schema=5, steps=[LIMIT]))) == 10
     with pytest.raises(
@@ -87,7 +89,7 @@ def test_the_kit_upgrades_once_and_its_saved_run_repeats():
 
 
 def test_the_last_of_several_changes_prevails_although_none_is_awaited():
-    net = started(pinned(10))
+    net = started(pinned(LATEST_RULES))
     ministry = net.party("ministry")
     sent = [ministry.send.restrict("BOND", max_investors=count) for count in (3, 2, 0)]
     first, second, third = (result.height for result in ministry.wait(*sent))
@@ -129,6 +131,7 @@ def test_a_restriction_without_a_time_waits_for_the_sale_of_an_absent_buyer():
     assert outcomes(ran(market(steps=steps, faults=faults))) == ["OK", "OK"]
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("value", ["20%", "none"])
 @pytest.mark.parametrize("absence", ["2s", "30s"])
 def test_a_purchase_gets_the_headroom_of_a_delayed_easing(value, absence):

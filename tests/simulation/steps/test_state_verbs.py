@@ -114,6 +114,7 @@ def test_untimed_business_keeps_its_place_around_a_halt_of_the_ledger(run, fault
 
 def test_a_halt_of_the_ledger_and_a_plain_payment_need_no_later_rules():
     steps = ['halt = "ledger"', 'resume = "ledger"', 'pay = "1 USD", from = "ann", to = "bank-a"']
+    # Old version: these steps must load and run under the rules before those of halts.
     scenario = load_text(text_of(steps), "acts.toml", ["genesis.rules_version=9"])
     assert scenario.workload[0].rules_needed() == 1
 

@@ -63,11 +63,11 @@ def test_a_payment_of_seized_money_is_sent_again_when_that_arrives():
     assert (settled(trial), failed(trial)) == ({12_000_00}, set())
 
 
-@pytest.mark.parametrize(("schema", "protocol"), [(4, "pbft"), (4, "qbft"), (5, "pbft")])
-def test_the_market_goes_on_without_a_vetoed_authority(schema, protocol):
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_the_market_goes_on_without_a_vetoed_authority(protocol):
     steps = [order(30), order(30.5) | {"tx": "UNFREEZE", "body": {"party": "cedar", "order": "o0"}}]
     steps += [FLIGHT, payment(50, "birch", "cedar", 7)]
-    trial = run(market(steps, [attack("veto", PAIR, "FREEZE")], schema, protocol))
+    trial = run(market(steps, [attack("veto", PAIR, "FREEZE")], protocol))
     assert settled(trial) == {4000_00, 7_00}
     assert trial.summary.figures["value_escaped"] == 4000_00
     assert "step-order" not in failed(trial)
@@ -76,7 +76,7 @@ def test_the_market_goes_on_without_a_vetoed_authority(schema, protocol):
 def test_a_central_bank_whose_order_is_vetoed_still_opens_the_day():
     steps = [order(-30) | {"from": "cb"}, payment(-20, "birch", "cedar", 7), FLIGHT]
     veto = attack("veto", PAIR, "FREEZE") | {"at": at(-40)}
-    assert 4000_00 in settled(run(market(steps, [veto], 4)))
+    assert 4000_00 in settled(run(market(steps, [veto])))
 
 
 def test_a_false_receipt_fails_no_check_of_order():
@@ -86,11 +86,11 @@ def test_a_false_receipt_fails_no_check_of_order():
         payment(99, "alder", "cedar", 8),
     ]
     fake = attack("fake-payment", PAIR) | {"clients": ["alder"], "for": "20s"}
-    assert failed(run(market(steps, [fake], 4))) == {"durability", "client-history"}
+    assert failed(run(market(steps, [fake]))) == {"durability", "client-history"}
 
 
 def test_an_auction_closes_without_a_falsely_confirmed_bid():
-    day = market([], [attack("fake-payment", ["v1"], "BID") | {"clients": ["alder"]}], 4)
+    day = market([], [attack("fake-payment", ["v1"], "BID") | {"clients": ["alder"]}])
     genesis = day["genesis"]
     prices = {"alder": 99.3, "birch": 99.2, "cedar": 99.0}
     next(party for party in genesis["parties"] if party["id"] == "alder")["via"] = ["v1"]
@@ -133,11 +133,9 @@ def test_an_auction_closes_without_a_falsely_confirmed_bid():
     ]
 
 
-@pytest.mark.parametrize(("schema", "wait"), [(5, {}), (4, {}), (4, {"wait": False})])
-def test_screening_says_that_it_cannot_judge_a_race(schema, wait):
-    with closing(
-        Screening(load(market([order(30), FLIGHT | wait], [OUTAGE], schema)))
-    ) as screening:
+@pytest.mark.parametrize("wait", [{}, {"wait": False}])
+def test_screening_says_that_it_cannot_judge_a_race(wait):
+    with closing(Screening(load(market([order(30), FLIGHT | wait], [OUTAGE])))) as screening:
         assert "can't judge the race" in screening.obstacle.obstacle
 
 

@@ -49,6 +49,7 @@ STARTS_MS = (0, 1400, 1550, 1700, 1850, 2000, 9950, 10150, 10350, 10550)
 """Most of these fall between two transactions of a verb."""
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("kind", ["crash", "isolate"])
 @pytest.mark.parametrize("target", TARGETS)
 def test_verb_market_completes_under_any_fault_of_ten_seconds(kind, target):
@@ -60,6 +61,7 @@ def test_verb_market_completes_under_any_fault_of_ten_seconds(kind, target):
         assert sorted(codes(run)) == ["E_FROZEN", *["OK"] * 6]
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("buyer", ["south", "ida"])
 @pytest.mark.parametrize("wait", ["", ", wait = true", ", wait = false"])
 def test_issue_waits_for_an_absent_buyer_and_extends_nothing(buyer, wait):
@@ -88,6 +90,7 @@ def test_order_that_comes_after_the_next_opening_lapses_and_is_cleaned_up():
     assert executed(run) == ["OFFER_OPEN", "SUBSCRIBE E_LATE", "OFFER_CLOSE", "OFFER_SETTLE"]
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("wait", ["true", "false"])
 @pytest.mark.parametrize(
     ("verb", "absent", "ending"),

@@ -125,6 +125,7 @@ GOVERNANCE = [
 ]
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("validators", [[*FIVE[:3], "regulator"], FIVE], ids=["four", "five"])
 @pytest.mark.parametrize(
     "pair", list(itertools.permutations(sized(GOVERNANCE[:2], GOVERNANCE), 2)), ids=str

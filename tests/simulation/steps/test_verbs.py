@@ -18,7 +18,7 @@ from scenarios.verbs.spec import Verb
 from scenarios.workload.verbs import Verbs
 
 MARKET = """
-schema = 4
+schema = 6
 name = "short"
 validators = 4
 duration = "80s"
@@ -69,9 +69,8 @@ def expectations(text: str, *settings: str) -> list:
     ("old", "new"),
     [
         ("", ""),
-        ("schema = 4", "schema = 5"),
-        ("schema = 4", 'schema = 5\nconsensus.protocol = "qbft"'),
-        ("schema = 4", 'schema = 5\nconsensus.protocol = "raft"'),
+        ("schema = 6", 'schema = 6\nconsensus.protocol = "qbft"'),
+        ("schema = 6", 'schema = 6\nconsensus.protocol = "raft"'),
         ('"bond", coupon = "5%"', '"bill"'),
         ('"alice", role = "bank"', '"alice", role = "exchange"'),
         ('"alice", role = "bank"', '"alice", role = "investor", custodian = "bob"'),
@@ -101,11 +100,12 @@ def test_verbs_without_times_days_or_calendar_run_in_their_order():
         *['pay = "1 USD", from = "bob", to = "alice", reference = "x", expect_code = "E_FREE_BAL"']
         * 2,
     )
-    lines = expectations(text.replace("calendar =", "#"), "schema=5")
+    lines = expectations(text.replace("calendar =", "#"))
     assert [line for line in lines if not line.ok] == []
     assert sum(line.subject == "verb" for line in lines) == 15
 
 
+@pytest.mark.diagonal
 @pytest.mark.slow
 @pytest.mark.parametrize("wait", ["true", "false"])
 @pytest.mark.parametrize(
@@ -203,9 +203,8 @@ def test_missing_cosigner_of_a_transaction_among_verbs_is_named_by_its_id():
     assert lines[-1].got == "E_ROLE (cb must co-sign; name it in `cosigners`)"
 
 
-@pytest.mark.parametrize("schema", [4, 5])
-def test_saved_scenario_keeps_its_verbs_and_their_lines(schema):
-    scenario = load_text(STORY + MARKET, overrides=[f"schema={schema}"])
+def test_saved_scenario_keeps_its_verbs_and_their_lines():
+    scenario = load_text(STORY + MARKET)
     assert load_text(resolved_toml(scenario), stored=True) == scenario
     assert load_text(brief_toml(scenario)).workload == scenario.workload
 

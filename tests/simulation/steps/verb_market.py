@@ -7,7 +7,7 @@ import chainsim
 from chainsim.testing import cluster
 
 MARKET = """
-schema = 5
+schema = 6
 name = "market"
 validators = 4
 duration = "4d"

@@ -9,9 +9,9 @@ FLOATER = (
     "issue_date = 2026-01-04, maturity_date = 2027-01-04, coupon = 1, terms = { coupon_type = "
     '"floating", frequency = 12, day_count = "ACT/360", fixings = [{ number = 1, rate = 3.5 }] }'
 )
-COUPONS = '[[workload]]\nkind = "coupons"\n'
+COUPONS = '[[workload]]\nkind = "coupons"\nstart = "500ms"\n'
 MARKET = """
-schema = 1
+schema = 6
 name = "story"
 duration = "45s"
 validators = 4
@@ -34,7 +34,7 @@ accounts = [
   { id = "mof/cash", owner = "mof", balance = ["50000.00 USD"] },
   { id = "sbp/tax", owner = "sbp" },
   { id = "ann/a", owner = "ann", custodian = "ex", balance = ["11000.00 USD"] },
-  { id = "bank-a/a", owner = "bank-a", balance = ["10000000.00 USD", "1000000 B"] },
+  { id = "bank-a/a", owner = "bank-a", balance = ["10000000.00 USD", "10000.00 USD B"] },
   { id = "bank-b/a", owner = "bank-b", balance = ["5000000.00 USD", "900.00 EUR"] },
 ]
 series = [
@@ -43,6 +43,7 @@ series = [
 
 [[workload]]
 kind = "days"
+start = "500ms"
 count = 4
 """
 
@@ -80,8 +81,8 @@ def offer(settles: int | None, *, buyback: bool = False) -> str:
     terms = f"price = 100, settlement_date = 2026-03-03, buyback = {str(buyback).lower()}"
     accounts = f'cash_account = "{party}/a", securities_account = "{party}/a"'
     return (
-        step(2, "mof+sbp", "OFFER_OPEN", f'id = "o", amount = "1000000 B", {terms}')
-        + step(3, party, order, f'offer = "o", amount = "1000000 B", {accounts}')
+        step(2, "mof+sbp", "OFFER_OPEN", f'id = "o", amount = "10000.00 USD B", {terms}')
+        + step(3, party, order, f'offer = "o", amount = "10000.00 USD B", {accounts}')
         + step(5, "sbp", "OFFER_CLOSE", 'offer = "o"')
         + (step(settles, "sbp", "OFFER_SETTLE", 'offer = "o"') if settles else "")
     )

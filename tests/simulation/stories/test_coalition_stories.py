@@ -12,7 +12,7 @@ from tests.unit.cli.printed import told
 pytestmark = pytest.mark.slow
 
 NETWORK = """
-schema = 4
+schema = 6
 name = "cartel"
 duration = 2027-03-01T13:00:00
 calendar = { start = 2027-03-01, day = "24h", hours = "09:00-17:00" }

@@ -18,7 +18,7 @@ from tests.unit.cli.printed import brief_words, told
 pytestmark = pytest.mark.slow
 
 WEEK = """
-schema = 5
+schema = 6
 name = "week"
 validators = 4
 duration = "2027-03-03 17:00"
@@ -126,7 +126,7 @@ def test_a_party_that_was_cut_off_leads_the_summary():
 
 def test_an_issue_that_reaches_its_deadline_blames_the_absent_issuer_and_not_the_buyer():
     absence = '{ kind = "crash", node = "ministry", at = "2027-03-01 09:30", for = "26h" }'
-    scenario = week(ISSUE, faults=absence, text=WEEK.replace("schema = 5", "schema = 6"))
+    scenario = week(ISSUE, faults=absence)
     first = overview_of(api.run(scenario).summary, scenario).opening
     assert "because the finance ministry was absent" in first
 

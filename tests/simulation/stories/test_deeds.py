@@ -24,13 +24,16 @@ pytestmark = pytest.mark.slow
 SECOND = 1_000_000
 BOTH = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 SCENARIO = """
-schema = 4
+schema = 6
 name = "deeds"
+calendar.day = "20s"
 duration = "30s"
 consensus = {{ protocol = "{protocol}", signatures = "fast" }}
 network = {{ jitter = 0, latency = {{ kind = "constant", value = "10ms" }} }}
 genesis.include = "cash"
-workload = [{{ kind = "transfers", rate = "2/s", start = "1s", stop = "2500ms" }}]
+workload = [
+  {{ kind = "transfers", arrivals = "even", rate = "2/s", start = "1s", stop = "2500ms" }},
+]
 validators = {validators}
 faults = [{faults}]
 expect = {{ {expect} }}

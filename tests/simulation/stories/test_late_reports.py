@@ -53,6 +53,7 @@ def told(summary) -> list[tuple]:
     ]
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("fault", [LATE, DOWN], ids=["late", "never"])
 @pytest.mark.parametrize("case", CASES)
 def test_a_shortfall_begins_at_the_count_and_includes_what_overtook_the_report(case, fault):

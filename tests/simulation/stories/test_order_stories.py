@@ -10,7 +10,7 @@ from tests.unit.cli.printed import brief_words
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 MARKET = """
-schema = 4
+schema = 6
 name = "orders"
 duration = "60s"
 network.latency = { kind = "constant", value = "20ms" }

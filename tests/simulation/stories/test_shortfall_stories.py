@@ -204,6 +204,7 @@ def test_a_redemption_above_the_stock_is_refused_for_lack_of_stock():
 def test_a_confirmation_of_the_ledgers_figure_does_not_hide_a_refused_attestation(tmp_path):
     confirmation = {"at": "15s", "from": "board", "tx": "VAULT_REPORT", "body": {"series": "TEA"}}
     document = market(script=(attestation("10s", 400), confirmation))
+    # Old version: only up to rules version 11 is an attestation of a shortfall refused.
     document["genesis"]["rules_version"] = 11
     run = chainsim.run(document, out=tmp_path)
     assert [shortfall.is_over for shortfall in run.summary.shortfalls] == [False]

@@ -17,24 +17,26 @@ from tests.sources import ROOT
 pytestmark = pytest.mark.slow
 
 NO_QUORUM = """
-schema = 3
+schema = 6
 name = "no-quorum"
+calendar.day = "20s"
 duration = "12s"
 validators = [
   { id = "backup", role = "other" }, { id = "down", role = "other" },
   { id = "links", role = "other" },
 ]
 consensus = { protocol = "raft", signatures = "fast" }
-workload = [{ kind = "requests", rate = "2/s", stop = "4s" }]
+workload = [{ kind = "requests", arrivals = "even", rate = "2/s", stop = "4s" }]
 faults = [{ kind = "crash", nodes = ["backup", "down"], at = "2s" }]
 """
 PARTITION = """
-schema = 3
+schema = 6
 name = "partition"
+calendar.day = "20s"
 duration = "40s"
 validators = 4
 consensus = { protocol = "qbft", signatures = "fast" }
-workload = [{ kind = "transfers", rate = "1/s", stop = "8s" }]
+workload = [{ kind = "transfers", arrivals = "even", rate = "1/s", stop = "8s" }]
 faults = [
   { kind = "partition", groups = [["v0", "v1"], ["v2", "v3"]], at = "2s", for = "12s" },
   { kind = "byzantine", node = "v3", behaviour = "equivocate", at = "39s" },
@@ -42,7 +44,7 @@ faults = [
 expect = { max_view_changes = 0 }
 """
 MISSED_OFFER = """
-schema = 3
+schema = 6
 name = "missed-offer"
 duration = 2027-11-02T20:00:00
 validators = 4

@@ -17,13 +17,15 @@ from scenarios.schema import Scenario
 RATE = "workload[0].rate"
 LIMIT_US = 5_000_000
 NETWORK = """
-schema = 1
+schema = 6
 name = "bound"
+calendar.day = "20s"
 duration = "1h"
+ends_with_work = true
 validators = 4
 network = { latency = { kind = "constant", value = "5ms" }, jitter = 0 }
 disk.fsync = "0s"
-workload = [{ kind = "transfers", rate = "10/s", stop = "6s" }]
+workload = [{ kind = "transfers", arrivals = "even", rate = "10/s", stop = "6s" }]
 
 [consensus]
 signatures = "fast"

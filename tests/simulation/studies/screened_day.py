@@ -1,9 +1,10 @@
 """A business day for tests that screen outages."""
 
 DAY = """
-schema = 3
+schema = 6
 name = "day"
 duration = 2027-03-01T20:00:00
+ends_with_work = true
 calendar = { start = 2027-03-01, day = "24h", hours = "09:00-17:00" }
 consensus.signatures = "fast"
 network.latency = { kind = "constant", value = "5ms" }

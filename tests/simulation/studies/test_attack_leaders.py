@@ -164,6 +164,7 @@ def test_a_licence_that_a_step_grants_can_be_revoked(who, steps, answer):
     assert result("survive-revocation", market).answer == answer
 
 
+@pytest.mark.diagonal
 @PROTOCOLS
 @pytest.mark.parametrize("goal", ["halt", "veto-freeze", "delay-freeze", "fake-payment"])
 def test_members_that_block_every_quorum_show_it_in_few_events(goal, protocol, monkeypatch):

@@ -8,6 +8,7 @@ import chainsim
 from chainsim.studies.attack.market import AttackedMarket
 from chainsim.studies.attack.plans import Planner
 from chainsim.studies.attack.values import Aim
+from nodes.ledger.versions import LATEST_RULES
 from tests.properties.random_powers import short_queue
 
 pytestmark = pytest.mark.slow
@@ -21,7 +22,7 @@ def _short_queue():
         yield
 
 
-def market(version=8, **settings):
+def market(version=LATEST_RULES, **settings):
     institutions = [
         {"id": "treasury", "role": "ministry"},
         {"id": "reserve", "role": "central-bank"},
@@ -40,7 +41,7 @@ def market(version=8, **settings):
     accounts[-1]["custodian"] = "bourse"
     genesis = {"include": "none", "currencies": ["EUR"], "rules_version": version}
     scenario = {
-        "schema": 4,
+        "schema": 6,
         "name": "powers",
         "duration": "60s",
         "consensus": {"signatures": "fast"},
@@ -85,7 +86,6 @@ def powers_with(series, group, **genesis):
     ]
     stated = {"include": "none", "currencies": ["EUR"], "parties": parties, "series": [series]}
     scenario = market(
-        schema=5,
         validators=[{"id": party["id"], "role": party["role"]} for party in parties[:4]],
         observers=[],
         calendar={"start": date(2027, 3, 1)},

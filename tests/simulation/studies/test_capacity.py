@@ -124,7 +124,7 @@ def test_open_requests_of_a_crashed_client_do_not_count_as_a_growing_backlog(at:
 @pytest.mark.parametrize("hours", [', hours="06:30-17:00"', ""])
 def test_rates_of_a_lengthened_load_leave_out_the_hours_since_the_day_opened(hours: str) -> None:
     day = ("duration=421m", f'calendar={{start=2027-05-03, day="24h"{hours}}}')
-    transfers = '{kind="transfers", rate="20/s", start="420m", stop="25201s"}'
+    transfers = '{kind="transfers", arrivals="even", rate="20/s", start="420m", stop="25201s"}'
     workloads = f'workload=[{transfers}, {{kind="days", start="0s"}}]'
     load = steady_load(network((*day, workloads)), RATE)
     assert load is not None
@@ -136,7 +136,7 @@ def test_rates_of_a_lengthened_load_leave_out_the_hours_since_the_day_opened(hou
 
 def test_long_run_extends_concurrent_loads_and_outlasts_the_faults() -> None:
     loads = ",".join(
-        f'{{kind="transfers",rate="50/s",start="{start}s",stop="{stop}s"}}'
+        f'{{kind="transfers",arrivals="even",rate="50/s",start="{start}s",stop="{stop}s"}}'
         for start, stop in ((1, 6), (2, 5), (1, 2))
     )
     fault = 'faults=[{kind="crash",node="v0",at="20s",for="11s"}]'
@@ -533,8 +533,8 @@ def test_rate_that_fails_only_late_in_the_scenarios_load_is_not_the_result(model
 def test_lengthened_load_does_not_dilute_the_effect_of_other_business(model) -> None:
     """Beside the burst, rates above 60/s miss the limit, but only in the scenario's own 5 s."""
     model(lambda rate, seconds: max(0, rate - 100) + 30 * (seconds == 5 and rate > 60))
-    load = '{kind="transfers",rate="10/s",stop="6s"}'
-    burst = f'workload=[{load},{{kind="requests",rate="50/s",stop="2s"}}]'
+    load = '{kind="transfers",arrivals="even",rate="10/s",stop="6s"}'
+    burst = f'workload=[{load},{{kind="requests",arrivals="even",rate="50/s",stop="2s"}}]'
     assert predicted_search("10/s", "400/s").passed.value == "97/s"
     found = predicted_search("10/s", "400/s", burst)
     assert 45 <= float(found.passed.value.removesuffix("/s")) <= 60

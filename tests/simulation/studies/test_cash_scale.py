@@ -15,9 +15,10 @@ pytestmark = pytest.mark.slow
 
 PAYMENTS = (("10h", "a", "b", 100), ("11h", "b", "a", 70), ("12h", "a", "b", 20))
 MARKET = """
-schema = 3
+schema = 6
 name = "cash"
 duration = "18h"
+ends_with_work = true
 validators = 4
 consensus = { signatures = "fast", request_timeout = "1m", status_interval = "30m" }
 calendar = { start = 2027-02-01, day = "24h", hours = "09:00-15:00" }
@@ -69,7 +70,7 @@ def test_only_a_participants_free_cash_is_scaled_and_resolving_does_not_repeat_i
 
 def test_cash_from_a_file_and_a_preset_is_scaled_but_securities_are_not(tmp_path):
     (tmp_path / "cash.csv").write_text("account,amount\nexchange-a/cash,10.00 PKR\n")
-    text = 'schema = 3\nname = "m"\nvalidators = 4\nduration = "1s"\n'
+    text = 'schema = 6\nname = "m"\nvalidators = 4\nduration = "1s"\n'
     text += 'genesis = { include = "market", balances = "cash.csv" }'
     stated = opening(load_text(text, folder=tmp_path))
     scaled = opening(load_text(text, overrides=["genesis.cash_scale=2"], folder=tmp_path))

@@ -31,6 +31,7 @@ def test_only_outages_at_an_order_or_its_lifting_are_not_screened(kind):
     assert screened_starts(steps, [600, 900, 1050, 1900, 2050]) == [600, 1050, 2050]
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("order", [{"halt": "GOLD"}, {"freeze": "alder"}])
 @pytest.mark.parametrize(
     ("other", "harms"), [(PAYMENT, ()), (PAYMENT | {"pay": "99999 EUR"}, ("failed",))]

@@ -22,6 +22,7 @@ from chainsim.studies.stress.screening import estimates, rows
 from chainsim.studies.stress.screening.probe import Probe
 from chainsim.support.exit_codes import Refused
 from scenarios.loading.stage2_convert.moved_outages import with_moved_outages
+from tests.cases import sized
 from tests.simulation.studies.estimated import estimate
 from tests.simulation.studies.screened_day import DAY
 
@@ -95,9 +96,14 @@ def test_a_row_that_stops_early_has_the_figures_of_one_that_runs_to_the_end(monk
 @pytest.mark.parametrize(
     ("protocol", "kind", "node", "at"),
     [
-        ("pbft", "pause", "city:karachi", "04T15"),
         ("qbft", "isolate", "bank-a", "03T11"),
-        ("raft", "crash", "city:islamabad", "05T15"),
+        *sized(
+            [],
+            [
+                ("pbft", "pause", "city:karachi", "04T15"),
+                ("raft", "crash", "city:islamabad", "05T15"),
+            ],
+        ),
     ],
 )
 def test_auctions_loans_and_coupons_cost_the_same_as_in_a_full_run(protocol, kind, node, at):
@@ -137,7 +143,7 @@ def test_a_screened_row_is_skipped_in_junit_and_has_no_figure_of_consensus(tmp_p
     assert len(list(ElementTree.parse(tmp_path / "out.xml").iter("skipped"))) == 1
 
 
-HEAVY = {"kind": "transfers", "rate": "10/s", "start": "10h", "stop": "10h2m"}
+HEAVY = {"kind": "transfers", "arrivals": "even", "rate": "10/s", "start": "10h", "stop": "10h2m"}
 
 
 @pytest.mark.slow
@@ -266,9 +272,8 @@ body = { change = "remove", validator = "v5" }
     ("victim", "number", "expected"),
     [
         ("worker", signal.SIGKILL, 70),
-        ("worker", signal.SIGTERM, 70),
         ("main", signal.SIGTERM, 143),
-        ("main", signal.SIGHUP, 129),
+        *sized([], [("worker", signal.SIGTERM, 70), ("main", signal.SIGHUP, 129)]),
     ],
 )
 def test_a_killed_worker_or_a_signal_keeps_the_finished_rows(

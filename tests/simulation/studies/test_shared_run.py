@@ -18,6 +18,7 @@ from chainsim.runs.paired_runs.child_processes import Children, Forks, await_rea
 from chainsim.studies.planning.measuring import OF_TABLES, MeteredRun, measure
 from chainsim.studies.stress import shared_run
 from chainsim.studies.stress.shared_run import SharedRun, can_branch
+from tests.cases import sized
 from tests.simulation.studies.screened_day import DAY
 
 pytestmark = pytest.mark.slow
@@ -57,7 +58,7 @@ def _rows_with_digests(monkeypatch):
     monkeypatch.setattr(MeteredRun, "row", with_digests)
 
 
-@pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
+@pytest.mark.parametrize("protocol", ["pbft", *sized([], ["qbft", "raft"])])
 def test_a_branch_has_the_digests_and_figures_of_a_run_from_the_start(monkeypatch, protocol):
     faults = [
         outage("crash", "a", "00:00:00"),

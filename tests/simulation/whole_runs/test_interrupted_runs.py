@@ -11,12 +11,14 @@ from scenarios import loader
 pytestmark = pytest.mark.slow
 
 SCENARIO = """
-schema = 3
+schema = 6
 name = "interrupted"
+calendar.day = "20s"
 duration = "100s"
+ends_with_work = true
 validators = 4
 consensus = {{ protocol = "{protocol}", signatures = "fast" }}
-workload = [{{ kind = "requests", rate = "12/m", start = "1s", stop = "12s" }}]
+workload = [{{ kind = "requests", arrivals = "even", rate = "12/m", start = "1s", stop = "12s" }}]
 faults = [{faults}]
 expect = {{ {expect} }}
 """

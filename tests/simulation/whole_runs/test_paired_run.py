@@ -24,6 +24,7 @@ from chainsim.runs.paired_runs.paired_run import run_paired, usable_cores
 from chainsim.simulation import scheduler
 from chainsim.support.exit_codes import Interrupted
 from chainsim.users_protocols.external import commands
+from tests.cases import sized
 from tests.properties.sites import site_market
 from tests.simulation.faults.disturbances import DISTURBANCES
 from tests.simulation.runs import MALLORY
@@ -33,14 +34,16 @@ from tests.simulation.studies.screened_day import DAY
 pytestmark = pytest.mark.slow
 
 STEADY = """
-schema = 4
+schema = 6
 name = "steady"
+calendar.day = "20s"
 duration = "20s"
+ends_with_work = true
 validators = 4
 consensus.signatures = "fast"
 expect.beside = "undisturbed"
 faults = [{ kind = "crash", node = "v0", at = "1s", for = "500ms" }]
-workload = [{ kind = "transfers", rate = "4/s", start = "0s", stop = "2s" }]
+workload = [{ kind = "transfers", arrivals = "even", rate = "4/s", start = "0s", stop = "2s" }]
 """
 SEPARATE = {
     *("crash/amnesia", "lost-fsync", "byzantine", "byzantine/twins"),
@@ -49,6 +52,8 @@ SEPARATE = {
     *("late-start", "stage"),
 }
 """The entries of ``DISTURBANCES`` that matter from time 0."""
+SAMPLED = [name for name in DISTURBANCES if name not in SEPARATE and "/" not in name]
+"""One fault of each kind that branches."""
 
 
 def outcome(scenario, folder, run=None, level="milestones"):
@@ -97,10 +102,15 @@ def steady_with(name):
     return load(STEADY + MALLORY, (f"faults=[{{{fault}}}]",))
 
 
-@pytest.mark.parametrize("name", DISTURBANCES)
+@pytest.mark.parametrize("name", sized(SAMPLED, DISTURBANCES))
 @pytest.mark.usefixtures("shared_runs")
 def test_each_temporary_fault_gives_the_results_of_separate_runs(branches, name):
     assert branches(steady_with(name)) == (name not in SEPARATE)
+
+
+@pytest.mark.parametrize("name", DISTURBANCES)
+def test_only_a_fault_that_matters_from_the_start_prevents_a_branch(name):
+    assert (paired_run._branch_us(build(steady_with(name))) == 0) == (name in SEPARATE)
 
 
 @pytest.mark.parametrize(
@@ -163,7 +173,7 @@ def test_a_fork_on_one_core_leaves_the_trace_of_messages_whole(branches):
     assert branches(load(STEADY), cores=1, level="messages")
 
 
-@pytest.mark.parametrize("seed", [0, 2])
+@pytest.mark.parametrize("seed", [2, *sized([], [0])])
 def test_a_generated_market_gives_the_results_of_separate_runs(branches, seed):
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # such as those on cities that have only a standby site
@@ -246,7 +256,9 @@ def test_an_interrupted_run_reports_its_faults_and_ends_its_fork(monkeypatch, tm
     assert psutil.Process().children() == before
 
 
-@pytest.mark.parametrize(("number", "exit_code"), [(signal.SIGTERM, 143), (signal.SIGKILL, -9)])
+@pytest.mark.parametrize(
+    ("number", "exit_code"), [(signal.SIGKILL, -9), *sized([], [(signal.SIGTERM, 143)])]
+)
 def test_a_signal_to_the_command_also_ends_its_fork(tmp_path, number, exit_code):
     (tmp_path / "long.toml").write_text(STEADY)
     command = [sys.executable, "-m", "chainsim", "run", tmp_path / "long.toml", "--out", tmp_path]

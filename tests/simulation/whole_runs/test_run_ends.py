@@ -53,20 +53,25 @@ def run_with(protocol: str, faults: str, n: int = 4, light: bool = False) -> tup
     """A run of 20 s with the observer ``o``, and the detail of its liveness check."""
     besu = ", besu = { blockperiodseconds = 2, requesttimeoutseconds = 4 }" * (protocol == "besu")
     text = f"""
-    schema = 1
+    schema = 6
     name = "cut-off"
+    calendar.day = "20s"
     duration = "20s"
+    ends_with_work = true
     validators = {n}
     observers = [{{ id = "o", light = {str(light).lower()} }}]
     consensus = {{ protocol = "{protocol}", signatures = "fast"{besu} }}
     network = {{ transport = "tcp", latency = {{ kind = "constant", value = "5ms" }} }}
-    workload = [{{ kind = "transfers", rate = "1/s", start = "1s", stop = "14s" }}]
+    workload = [
+      {{ kind = "transfers", arrivals = "even", rate = "1/s", start = "1s", stop = "14s" }},
+    ]
     faults = [{faults}]
     """
     result = build(load_text(text, "cut-off")).run()
     return result, next(check.detail for check in result.checks if check.name == "liveness")
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "besu"])
 @pytest.mark.parametrize(
     ("faults", "n", "light"),
