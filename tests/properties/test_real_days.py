@@ -24,7 +24,7 @@ def _child_process():
         yield
 
 
-@pytest.mark.parametrize("seed", sized(SEEDS[:2], SEEDS))
+@pytest.mark.parametrize("seed", sized(SEEDS[:1], SEEDS))
 def test_figures_and_money_are_unchanged_under_all_relations(seed):
     scenario = in_real_days(seed)
     before = run(scenario)

@@ -35,12 +35,14 @@ def test_open_requests_equal_throughput_times_mean_finality(seed):
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_no_request_is_sent_and_completed_inside_one_stop(kind):
-    for seed in range(sized(3, 30)):
+    for seed in range(sized(1, 30)):
         run = Case(seed, kind).run()
         assert not [stop for stop in run.summary.service.outages() if served_inside(run, stop)]
 
 
-@pytest.mark.parametrize(("seed", "kind"), [(36, "censor"), (43, "slow-link"), (51, "slow-link")])
+@pytest.mark.parametrize(
+    ("seed", "kind"), [(36, "censor"), (51, "slow-link"), *sized([], [(43, "slow-link")])]
+)
 def test_neither_a_request_nor_an_extra_payment_is_served_inside_a_stop(seed, kind):
     counts = measure(Case(seed, kind))
     assert counts["stops"]

@@ -154,7 +154,7 @@ def test_market_without_business_days_calls_only_payments_with_a_deadline_on_tim
 @pytest.mark.usefixtures("shared_runs")
 @pytest.mark.filterwarnings("ignore:idle time on unreliable links")
 @pytest.mark.filterwarnings("ignore:.*sells the bill at face value")
-@pytest.mark.parametrize("seed", sized((0, 5, 19), range(100)))
+@pytest.mark.parametrize("seed", sized((5, 19), range(100)))
 def test_short_summary_fits_and_shows_or_counts_all_that_went_wrong(seed):
     run = chainsim.run(load(strict_market(seed)))
     summary, text = run.summary, brief(run.summary, run.scenario, encoding="ascii")

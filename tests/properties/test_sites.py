@@ -17,16 +17,17 @@ from tests.properties.sites import site_market
 
 pytestmark = pytest.mark.slow
 
-SEEDS = (160, 201, 166, 19, 3017, 2, 7, 90, 20_200)
-"""With ``STRANDED``, these markets meet every relation. The last one once had an unknown cause."""
-STRANDED = 235
-"""A party of this market must move. Its stress test takes four times as long as that of seed 19."""
+SEEDS = (160, 201, 166, 19)
+"""Each of these markets is run again for another output: report, dashboard, row and stress test."""
+FURTHER = (3017, 2, 7, 90, 20_200, 235)
+"""With these, the markets meet every relation. Seed 20,200 once had an unknown cause, and in
+the last market a party must move."""
 
 
 @pytest.mark.usefixtures("shared_runs")
 def test_every_relation_applies_to_some_market_and_holds_in_all():
     applied, breaches = survey(sized(SEEDS, range(60)))
-    also_applied, more_breaches = survey([STRANDED], outputs=sized(False, True))
+    also_applied, more_breaches = survey(FURTHER, outputs=sized(False, True))
     applied.update(also_applied)
     assert breaches + more_breaches == []
     assert [name for name, count in applied.items() if not count] == []

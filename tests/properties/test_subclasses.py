@@ -89,7 +89,7 @@ def with_replica(scenario, name):
 
 @pytest.mark.parametrize(
     ("protocol", "seed"),
-    [(protocol, seed) for protocol, seeds in SEEDS.items() for seed in sized(seeds[:2], seeds)],
+    [(protocol, seed) for protocol, seeds in SEEDS.items() for seed in sized(seeds[:1], seeds)],
 )
 def test_a_recording_subclass_sees_every_message_and_gives_the_same_chain(
     protocol, seed, monkeypatch

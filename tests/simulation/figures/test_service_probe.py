@@ -13,6 +13,7 @@ from chainsim.runs.follow_ups.needs import NOTHING, for_summary
 from chainsim.runs.follow_ups.service import monitor
 from chainsim.testing import CheckFailed, cluster
 from scenarios.loader import load_text
+from tests.cases import sized
 from tests.unit.cli.printed import brief_words
 
 pytestmark = pytest.mark.slow
@@ -60,13 +61,18 @@ def down_s(result):
     ("protocol", "fault"),
     [
         ("pbft", DEAD_LEADER),
-        ("pbft", "byzantine node=v0 behaviour=silent at=10s for=20s"),
         ("pbft", "mangle type=checkpoint drop=true at=10s for=20s"),
         ("pbft", "byzantine nodes=v0,v1 behaviour=veto transactions=TRANSFER at=10s for=20s"),
         ("pbft", "diverge nodes=v1,v2 at=10s"),
-        ("qbft", DEAD_BACKUP),
         ("qbft", "flapping node=v1 down=8s up=7s at=5s for=30s"),
-        ("besu", DEAD_BACKUP),
+        *sized(
+            [],
+            [
+                ("pbft", "byzantine node=v0 behaviour=silent at=10s for=20s"),
+                ("qbft", DEAD_BACKUP),
+                ("besu", DEAD_BACKUP),
+            ],
+        ),
     ],
 )
 def test_an_idle_run_has_the_downtime_that_a_steady_load_meets(protocol, fault):

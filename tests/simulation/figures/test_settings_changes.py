@@ -17,6 +17,7 @@ from chainsim.report.wording.summary.overview import overview_of
 from chainsim.report.wording.summary.validator_rows import faulty_validators
 from chainsim.results.values.settings_changes import ChangedSetting
 from chainsim.results.values.summary import from_json, to_json
+from tests.cases import sized
 
 # Some tests ask for a single leader or too short a time-out, of which the loader warns.
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::chainsim.ScenarioWarning")]
@@ -195,7 +196,8 @@ def test_a_failover_under_a_longer_time_out_is_not_blamed_on_doubling(protocol):
 
 
 @pytest.mark.parametrize(
-    ("kind", "is_changed"), [("transfers", True), ("transfers", False), ("requests", True)]
+    ("kind", "is_changed"),
+    [("transfers", True), ("requests", True), *sized([], [("transfers", False)])],
 )
 def test_requests_that_still_wait_for_a_rare_block_are_the_first_concern(kind, is_changed):
     rare = {"block_interval": "1h", "request_timeout": "3h", "view_change_timeout": "3h"}

@@ -96,6 +96,7 @@ def test_city_selector_gives_the_same_run_as_its_nodes(effect):
     steps = script(pay("9h", "a", "c"), pay("541m", "c", "b"))
     cities = [
         'cities=["karachi", "karachi", "karachi", "london"]',
+        *(f"genesis.parties[{index}].city=karachi" for index in (1, 5)),
         "genesis.parties[3].city=london",
     ]
     fault = '{{ kind = "link", from = {}, {}, at = "539m", until = "550m" }}'
@@ -217,6 +218,7 @@ def test_dropped_transaction_turns_the_outcome_into_a_warning():
         '{ kind = "transfers", arrivals = "even", rate = "2000/s", start = "1s", stop = "1050ms" }'
     )
     settings = ["consensus.limits.client_queue=5", "genesis.policies.request_window=4"]
+    settings.append("workload[1].ordered=false")
     outcome = outcome_of(run(load, duration="1m", settings=settings))
     assert (outcome.tone, outcome.concerns) == ("warning", ("failed", "dropped", "behind"))
 

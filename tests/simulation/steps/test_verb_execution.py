@@ -28,6 +28,9 @@ from tests.simulation.steps.verb_market import (
 
 pytestmark = pytest.mark.slow
 
+# Old version: up to rules version 8, an issue of debt goes through an auction or an offer that
+# settles later. Up to version 12, a day has one price.
+EARLIER = "schema = 5\n"
 GOLD = '{ issue = "5 oz GOLD", to = "north" }'
 PAUSE = 'from = "ministry", cosigners = ["cb"], body = {}'
 
@@ -85,7 +88,7 @@ def test_issue_settles_after_an_outage_over_midnight():
 
 def test_order_that_comes_after_the_next_opening_lapses_and_is_cleaned_up():
     issue = 'steps = [{ at = "23h", issue = "100 USD BOND", to = "ida" }]'
-    run = ran(away("ida", "22h", "3h") + issue)
+    run = ran(EARLIER + away("ida", "22h", "3h") + issue)
     assert codes(run) == ["E_LATE"]
     assert executed(run) == ["OFFER_OPEN", "SUBSCRIBE E_LATE", "OFFER_CLOSE", "OFFER_SETTLE"]
 
@@ -107,8 +110,11 @@ def test_order_that_comes_after_the_next_opening_lapses_and_is_cleaned_up():
     ],
 )
 def test_verb_is_given_up_after_24_hours_and_leaves_nothing(verb, absent, ending, wait):
+    rules = EARLIER if ending == "AUCTION_SETTLE" else ""
     run = ran(
-        away(absent, "50s", "25h") + f'steps = [{GOLD}, {{ at = "60s", wait = {wait}, {verb} }}]'
+        rules
+        + away(absent, "50s", "25h")
+        + f'steps = [{GOLD}, {{ at = "60s", wait = {wait}, {verb} }}]'
     )
     assert codes(run) == ["OK", "E_DEADLINE"]
     assert f"incomplete after 24 hours), after {absent} had become absent" in outcomes(run)[1]
@@ -141,7 +147,7 @@ def test_sale_ends_at_its_deadline_with_its_true_outcome_whenever_the_seller_lea
 @pytest.mark.parametrize("buyer", ["south", "ida"])
 def test_comparison_blames_only_the_absent_buyer_of_a_failed_issue(buyer):
     issue = f'steps = [{{ at = "10h", issue = "500 USD BOND", to = "{buyer}" }}]'
-    run = ran(away(buyer, "9h", "20h") + 'expect.beside = "undisturbed"\n' + issue)
+    run = ran(away(buyer, "9h", "26h") + 'expect.beside = "undisturbed"\n' + issue)
     causes = {(it.cause.kind, it.cause.party) for it in run.summary.changes.receipts}
     assert causes == {("absent", buyer)}
 
@@ -159,7 +165,7 @@ def test_lone_payment_has_no_deadline_but_others_stop_waiting_for_it():
       { issue = "100 USD BOND", to = "north" }]"""
     run = ran(away("west", "50s", "30h") + steps)
     assert codes(run) == ["OK", "OK"]
-    assert executed(run)[-2:] == ["AUCTION_SETTLE", "TRANSFER"]
+    assert executed(run)[-2:] == ["OFFER_SETTLE", "TRANSFER"]
 
 
 def test_kit_reports_the_deadline_when_it_comes():
@@ -272,7 +278,7 @@ def paused_issue(*later: str) -> str:
 def test_clean_up_goes_on_after_a_pause_and_before_later_steps():
     unpause = f'{{ at = "25h", tx = "UNPAUSE", {PAUSE} }}'
     payment = '{ at = "90000001ms", pay = "1000 USD", from = "ida", to = "north" }'
-    run = ran(paused_issue(unpause, payment))
+    run = ran(EARLIER + paused_issue(unpause, payment))
     assert codes(run) == ["E_PAUSED", "OK"]
     assert "stays" not in outcomes(run)[0]
     assert executed(run)[-4:] == ["UNPAUSE", "OFFER_CLOSE", "OFFER_SETTLE", "TRANSFER"]
@@ -281,13 +287,13 @@ def test_clean_up_goes_on_after_a_pause_and_before_later_steps():
 
 
 def test_outcome_names_the_cash_that_a_pause_keeps_reserved():
-    run = ran(paused_issue())
+    run = ran(EARLIER + paused_issue())
     assert "the buyer's cash stays reserved until the pause ends" in outcomes(run)[0]
     assert reserved(run) == 1000_00
 
 
 def test_outcome_names_the_auction_that_the_cap_leaves_unsettled():
-    result = started(cap="1000 USD").party("ministry").issue("2000 USD BOND", to="south")
+    result = started(EARLIER, cap="1000 USD").party("ministry").issue("2000 USD BOND", to="south")
     assert result.code == "E_CAP"
     assert result.detail.endswith("but the central bank could still complete it")
 
@@ -392,7 +398,7 @@ def test_price_values_a_commodity_for_the_cap_and_pays_nothing():
 
 
 def test_issues_side_by_side_share_the_price_of_the_day():
-    ministry = started(cap="1600 USD").party("ministry")
+    ministry = started(EARLIER, cap="1600 USD").party("ministry")
     sent = [ministry.send.issue("2 oz GOLD", to=bank, price=400) for bank in ("north", "south")]
     assert [result.code for result in ministry.wait(*sent)] == ["OK", "OK"]
     assert "`sell` takes money" in sent[1].result.detail
@@ -410,7 +416,7 @@ def test_issues_side_by_side_share_the_price_of_the_day():
 )
 def test_price_of_a_verb_gives_way_to_the_fixing_of_a_workload(workload):
     issue = '{ at = "60s", issue = "2 oz GOLD", to = "north", price = 400 }'
-    text = f"workload = [{workload}]\nsteps = [{issue}]"
+    text = f"{EARLIER}workload = [{workload}]\nsteps = [{issue}]"
     with pytest.warns(Warning, match="ignores its `price`"):
         started(text)
     run = ran(text, cap="200 USD")
@@ -445,7 +451,7 @@ def test_excerpt_of_an_attack_keeps_verbs_whole():
       {{ at = "60s", freeze = "north", by = "regulator" }}]"""
     attacked = AttackedMarket(chainsim.load(market(steps)), ["v1"])
     excerpt = attacked.own_freeze.excerpt
-    assert [verb.kind for verb in excerpt.verbs] == ["issue", "sell", "issue"]
+    assert [verb.kind for verb in excerpt.verbs] == ["issue", "sell", "issue", "issue"]
     assert [step.tx for step in excerpt.context] == ["DAY_OPEN"]
     ledger = attacked.undisturbed(excerpt).ledger
     assert ledger.get(DVP, "sell-1").status == "CANCELLED"

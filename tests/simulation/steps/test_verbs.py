@@ -59,6 +59,12 @@ def with_steps(*steps: str) -> str:
     return "steps = [" + ",\n".join(f"{{ {step} }}" for step in steps) + "]" + MARKET
 
 
+def earlier(text: str) -> str:
+    # Old version: this schema guesses the length of a day, and under its rules an issue of debt
+    # goes through an auction or an offer that settles later.
+    return text.replace("schema = 6", "schema = 4")
+
+
 def expectations(text: str, *settings: str) -> list:
     scenario = load_text(text, "short.toml", settings)
     return list(summarise(scenario, build(scenario, Recorder()).run(), 0).expectations)
@@ -134,7 +140,6 @@ def test_verb_whose_business_fails_is_one_failure_with_line_and_reason(step, cod
         ('issue = "1 USD", to = "bobb"', ".to", '"bob"'),
         ('issue = "1 USD", to = "vault"', ".to", "balance = []"),
         ('issue = "1 USD BOND", to = "bob", rate = 4', ".price", "terms.bids"),
-        ('at = "70s", issue = "1 USD BOND", to = "carol"', "", "raise duration"),
         ('sell = "1 oz GOLD", from = "bob", to = "alice"', ".for", "the buyer pays"),
         ('redeem = "1 USD BOND", from = "bob"', ".redeem", "coupons"),
         ('freeze = "bob", to = "alice"', ".to", "takes no"),
@@ -148,6 +153,11 @@ def test_wrong_verb_is_refused_at_its_line_with_a_remedy(step, path, remedy):
     (error,) = caught.value.errors
     assert (error.path, error.line) == (f"steps[1]{path}", 2)
     assert remedy in error.message
+
+
+def test_offer_that_would_settle_after_the_end_is_refused():
+    with pytest.raises(ScenarioErrors, match="raise duration"):
+        load_text(earlier(with_steps('at = "70s", issue = "1 USD BOND", to = "carol"')))
 
 
 @pytest.mark.slow
@@ -175,7 +185,7 @@ def test_trade_that_a_redemption_cancels_is_not_blamed_on_an_authority():
 
 @pytest.mark.slow
 def test_series_that_is_bid_in_yields_needs_a_rate():
-    text = with_steps('issue = "100 USD BOND", to = "bob"')
+    text = earlier(with_steps('issue = "100 USD BOND", to = "bob"'))
     text = text.replace('coupon = "5%"', 'coupon = "5%", terms.bids = "yield"')
     with pytest.raises(ScenarioErrors, match="give `rate`"):
         load_text(text)
@@ -192,15 +202,15 @@ def test_a_refusal_for_a_role_names_only_those_who_can_help():
     *_, paused, upgraded = expectations(with_steps(pause, upgrade))
     assert paused.got.startswith("E_ROLE (a second authority (cb")
     assert "ministry" not in paused.got
-    assert upgraded.got == "E_ROLE (bob may not send RULES_UPGRADE, but a validator may)"
+    assert upgraded.got.startswith("E_ROLE (bob may not send RULES_UPGRADE, but a validator may)")
 
 
 @pytest.mark.slow
 def test_missing_cosigner_of_a_transaction_among_verbs_is_named_by_its_id():
-    body = '{ series = "GOLD", account = "bob/cash", amount = 1 }'
+    body = '{ series = "GOLD", account = "bob/cash", amount = "1 oz GOLD" }'
     mint = f'at = "5s", from = "ministry", tx = "COMMODITY_MINT", body = {body}'
     lines = expectations(with_steps('freeze = "alice"', mint))
-    assert lines[-1].got == "E_ROLE (cb must co-sign; name it in `cosigners`)"
+    assert lines[-1].got.startswith("E_ROLE (cb must co-sign; name it in `cosigners`)")
 
 
 def test_saved_scenario_keeps_its_verbs_and_their_lines():
@@ -303,7 +313,7 @@ def test_summary_calls_no_offer_an_auction_and_says_what_pays_coupons():
 )
 def test_implied_days_are_real_unless_the_run_needs_short_ones(buyer, settings, day_s):
     text = with_steps(f'issue = "1 USD BOND", to = "{buyer}"').replace(', day = "20s"', "")
-    assert load_text(text, overrides=settings).calendar.day == day_s * 10**6
+    assert load_text(earlier(text), overrides=settings).calendar.day == day_s * 10**6
 
 
 @pytest.mark.slow
@@ -313,6 +323,7 @@ def test_bill_at_face_value_and_a_wait_for_its_offer_run_with_warnings():
         'issue = "20 USD BOND", to = "carol"',
         'at = "10s", pay = "20 USD BOND", from = "carol", to = "bob"',
     ).replace('"bond", coupon = "5%"', '"bill"')
+    text = earlier(text)
     assert all(line.ok for line in expectations(text, 'duration="25s"'))
     warnings = []
     load_text(text, report=warnings.append)

@@ -19,6 +19,7 @@ from tests.unit.cli.printed import told
 pytestmark = pytest.mark.slow
 
 SECOND = 1_000_000
+FIRST_PAY = '{ at = "2s", wait = true, pay = "1 USD", from = "north", to = "south" }'
 PAY = '{ pay = "1 USD", from = "north", to = "south" }'
 SALE = '{ sell = "1000 USD BOND", from = "bank-a", to = "bank-b", for = "990 USD" }'
 
@@ -136,7 +137,7 @@ def test_running_table_counts_the_same_delays_as_the_final_one():
 @pytest.mark.parametrize("fault", ["", '{ kind = "crash", node = "v3", at = "1s" }'])
 def test_the_result_is_ok_at_every_moment_of_a_list_that_is_under_way(fault):
     text = f"""
-        steps = [{PAY}, {PAY}, {PAY}]
+        steps = [{FIRST_PAY}, {PAY}, {PAY}]
         faults = [{fault}]
         workload = [{{ kind = "script", steps = [{{ at = "2s", {TRANSFER} }}] }}]
         expect.balance = [{{ account = "south/cash", amount = "2004 USD" }}]"""
@@ -167,7 +168,7 @@ def test_check_fails_for_steps_behind_an_absent_party_and_names_it():
 
 
 def test_end_of_a_run_fails_a_step_that_is_under_way():
-    run = ran(f'duration = "2150ms"\nsteps = [{", ".join([PAY] * 5)}]')
+    run = ran(f'duration = "2150ms"\nsteps = [{", ".join([FIRST_PAY, *[PAY] * 4])}]')
     assert not run.summary.expectations[-1].ok
 
 

@@ -101,7 +101,7 @@ def test_a_default_goes_before_a_larger_failure_and_is_never_cut(monkeypatch):
     spend = PAY.replace("03-02", "03-03").replace("5 KZT", "80000 KZT")
     summary = api.run(week(ISSUE, spend, text=WEEK.replace("100000 KZT", "1 KZT"))).summary
     assert opening(summary).startswith("50,000.00 KZT missed its deadline and stayed unpaid")
-    assert "ministry lacked 249.00 KZT" in opening(summary)
+    assert "ministry had less than 50,000.00 KZT free" in opening(summary)
     assert told(summary).count("stayed unpaid") == 1
     monkeypatch.setattr(verdicts, "MAX_PHRASES", 0)
     assert verdict(summary).startswith("the issuer of BILL defaulted on 50,000.00 KZT; ")

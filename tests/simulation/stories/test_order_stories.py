@@ -16,7 +16,7 @@ duration = "60s"
 network.latency = { kind = "constant", value = "20ms" }
 consensus.signatures = "fast"
 validators = 4
-expect = { beside = "undisturbed", safety = "ignore", liveness = "ignore" }
+expect = { beside = "undisturbed", safety = "ignore", liveness = "ignore", refusals = "report" }
 
 [genesis]
 include = "none"

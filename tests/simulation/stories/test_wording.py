@@ -50,7 +50,7 @@ duration = 2027-11-02T20:00:00
 validators = 4
 consensus = { signatures = "fast" }
 calendar = { start = 2027-11-01, day = "24h", hours = "09:00-17:00" }
-expect = { beside = "undisturbed" }
+expect = { beside = "undisturbed", refusals = "report" }
 faults = [
   { kind = "crash", node = "jade", at = 2027-11-01T09:15:00, for = "8h" },
   { kind = "crash", nodes = ["v1", "v2"], at = 2027-11-01T16:40:00, for = "1h" },
