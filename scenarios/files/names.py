@@ -48,8 +48,14 @@ def renamed(cell: CellEntry, options: Reading) -> str:
     text = f"{cell.value:f}" if isinstance(cell.value, Decimal) else str(cell.value)
     if text in ERRORS:
         raise FileError(f"the cell has the error {text}", cell.line, cell.column)
-    shown, given = cell.text, options.names
-    return given.get(shown) or given.get(text) or options.directory.spelling(shown, text)
+    shown = cell.text
+    given = options.names.get(shown) or options.names.get(text)
+    if given and given != shown:
+        return given
+    # The directory must also see a name that is only confirmed. Otherwise, a later file's "123"
+    # would mean "000123", even though "0123" is another party.
+    spelling = options.directory.spelling(shown, text)
+    return given or spelling
 
 
 def currency_code(name: str, directory: Directory, *, local_signs: bool = True) -> str | None:
