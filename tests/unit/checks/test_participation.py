@@ -13,6 +13,7 @@ from chainsim.trace.records import Hindered, NodeChanged, Reached, Record
 from consensus.declaration import Declaration
 from consensus.messages import Prepare
 from consensus.protocol import TransferStatus
+from tests.cases import sized
 from tests.unit.checks.story import NAMES, SECOND, Act, Story, hear, judge
 
 BOUND_S = 12
@@ -267,7 +268,7 @@ def test_a_member_need_not_commit_until_its_prepares_are_no_longer_delayed() -> 
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
-@pytest.mark.parametrize("by", ["50ms", "3s"])
+@pytest.mark.parametrize("by", sized(["3s"], ["50ms", "3s"]))
 def test_commits_that_pass_delayed_prepares_raise_no_alarm(protocol: str, by: str) -> None:
     c = cluster(4, protocol=protocol)
     c.delay("prepare", by=by, to="r2")

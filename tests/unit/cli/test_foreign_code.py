@@ -11,6 +11,7 @@ from chainsim.explore.sweep.strategies import drawn
 from chainsim.users_protocols.external import commands, wire
 from consensus.declaring.external import command_of, declaration_in
 from scenarios.loader import load
+from tests.cases import sized
 
 pytestmark = pytest.mark.slow
 
@@ -27,7 +28,7 @@ def base(name):
     return "explore-protocol", "--set", f"{NODES}:{name}"
 
 
-@pytest.mark.parametrize("strategy", ["protocol", "random"])
+@pytest.mark.parametrize("strategy", sized(["protocol"], ["protocol", "random"]))
 def test_each_exception_gets_a_group_and_a_counterexample_that_keeps_it(chainsim, strategy):
     done = chainsim("explore", *base("Raises"), "--strategy", strategy, "--seeds", "12", "--json")
     groups = json.loads(done.stdout)["sweeps"][0]["groups"]

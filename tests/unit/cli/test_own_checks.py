@@ -73,7 +73,7 @@ def seen(kind: type) -> list:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
+@pytest.mark.parametrize("protocol", sized(["raft"], ["pbft", "qbft", "raft"]))
 def test_a_failure_violates_safety_in_the_checks_words_and_leaves_the_digest(protocol: str) -> None:
     scenario = api.load(SMALL, {"consensus.protocol": protocol})
     run = api.run(scenario, {"expect.checks": [Never, Bookkeeper]})

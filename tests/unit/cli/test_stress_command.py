@@ -13,6 +13,7 @@ import pytest
 
 import chainsim as api
 from chainsim.studies.stress.confirmation import ScreenedRuns
+from tests.cases import sized
 from tests.sources import ROOT
 from tests.unit.cli.stress_market import MARKET, RATE, log
 
@@ -69,7 +70,7 @@ def test_the_terminal_shows_the_findings_on_one_screen(chainsim, golden):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mode", [(), ("--full",)])
+@pytest.mark.parametrize("mode", sized([()], [(), ("--full",)]))
 def test_a_test_that_was_killed_at_any_line_resumes_to_the_same_rows_and_page(chainsim, mode):
     whole = chainsim(*SMALL, *mode, "--json").stdout
     page = Path(json.loads(whole)["page"])

@@ -8,6 +8,7 @@ import pytest
 
 from chainsim.cli.write_and_run.column_widths import shortened
 from scenarios.loader import resolved_toml
+from tests.cases import sized
 from tests.simulation.studies.order_market import PAYMENT, SALE, market
 
 
@@ -35,7 +36,7 @@ def test_a_stress_test_counts_its_full_runs_and_has_the_amounts_of_a_full_test(c
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("flags", [(), ("--full",)])
+@pytest.mark.parametrize("flags", sized([()], [(), ("--full",)]))
 def test_each_order_is_kept_from_arriving_whatever_ranks_the_test(chainsim, tmp_path, flags):
     # The central bank holds up most at the issue, and no regular start covers the halt.
     steps = [(2000, {"halt": "GOLD"}), (2100, SALE), (4000, {"resume": "GOLD"})]

@@ -7,6 +7,7 @@ import pytest
 
 from chainsim.dashboard.app import App
 from scenarios.loader import load
+from tests.cases import sized
 from tests.unit.dashboard.support import in_view, live, note, press, screen, small, until
 
 pytestmark = pytest.mark.slow
@@ -27,7 +28,7 @@ def events(app: App, words: str, size=(80, 24)) -> str:
     return screen(app, *size).partition("─ Events with")[2]
 
 
-@pytest.mark.parametrize("size", [(80, 24), (200, 60)])
+@pytest.mark.parametrize("size", sized([(80, 24)], [(80, 24), (200, 60)]))
 @pytest.mark.parametrize("tab", ["programme", "market", "consensus"])
 def test_the_filter_finds_both_refusals_in_every_view(tab, size) -> None:
     shown = events(in_view(programme(), tab), "refused", size)

@@ -13,6 +13,7 @@ from chainsim.explore.sweep.strategy_mix import parts_of
 from chainsim.trace.records import FaultChanged, NodeChanged, Reached, Signed
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
+from tests.cases import sized
 from tests.mutants.published import BUGS
 from tests.mutants.published_bugs import planted
 from tests.unit.explore.support import job
@@ -41,7 +42,7 @@ def sending(now_us, node="n2", view=1, *, is_unsynced=False):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
-@pytest.mark.parametrize("seed", [1, 2])
+@pytest.mark.parametrize("seed", sized([1], [1, 2]))
 def test_saved_scenario_reproduces_a_run_with_aimed_faults(monkeypatch, protocol, seed):
     traces = []
 

@@ -16,6 +16,7 @@ from scenarios.derived_facts import protocol_declaration
 from scenarios.loader import load
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
+from tests.cases import sized
 
 Addition = Callable[[Draw, Scenario], Scenario]
 BYZANTINE_ADDITIONS = (combinations.with_two_alterations, combinations.with_one_type_sent)
@@ -90,5 +91,5 @@ def test_each_combination_alone_exposes_its_mutant(name, number, check):
 def test_a_sweep_without_small_limits_keeps_the_window_of_its_base():
     base = load("explore-base", ("explore.small_limits=0",))
     model = model_of(base)
-    windows = {drawn(base, DEFAULT, model, seed).consensus.window for seed in range(150)}
+    windows = {drawn(base, DEFAULT, model, seed).consensus.window for seed in range(sized(30, 150))}
     assert windows == {base.consensus.window}

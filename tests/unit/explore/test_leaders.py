@@ -18,6 +18,7 @@ from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.market.committee import keyless_committee
+from tests.cases import sized
 from tests.unit.explore.support import a_job
 
 pytestmark = pytest.mark.slow
@@ -65,7 +66,7 @@ def test_liveness_is_not_judged_if_some_seeds_crash_the_only_leader():
 @pytest.mark.parametrize("strategy", WITH_NETWORK)
 def test_every_strategy_keeps_the_list_and_spares_the_only_leader(strategy):
     base = listing("v6 spare", settings=[SPARE])
-    for seed in range(12):
+    for seed in range(sized(4, 12)):
         scenario = drawn(base, strategy, model_of(base), seed)
         assert keyless_committee(scenario).leaders == ("v6",)
         assert "v6" not in hostile_in(scenario)

@@ -21,6 +21,7 @@ from nodes.ledger.request_checks import references
 from nodes.ledger.store.state import State
 from scenarios.loader import brief_toml, load, load_text
 from scenarios.support.rng import Stream
+from tests.cases import sized
 from tests.unit.ledger.samples import SAMPLES
 from tests.unit.ledger.support import Desk
 
@@ -33,7 +34,7 @@ def explore(chainsim, *arguments):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(sized(1, 3)))
 def test_ledger_only_run_gives_the_same_blocks_from_its_saved_scenario_and_as_a_script(seed):
     drawn = ledger(BASE, seed)
     first = run_on_ledger(drawn)

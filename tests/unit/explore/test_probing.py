@@ -22,6 +22,7 @@ from scenarios.market.genesis import make_genesis
 from scenarios.support.keys import Keys
 from scenarios.support.rng import Stream
 from scenarios.workload.base import Submission
+from tests.cases import sized
 
 BASE = load("explore-money")
 GENESIS = make_genesis(BASE, Keys(1, "fast"))
@@ -67,7 +68,9 @@ def test_small_market_has_fewer_accounts_and_at_most_two_series(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", [0, 1, 110])  # seed 110 recovers the original key of a party
+@pytest.mark.parametrize(
+    "seed", sized([0, 110], [0, 1, 110])
+)  # seed 110 recovers the original key of a party
 def test_saved_script_reproduces_the_blocks_of_a_run_with_probe_transactions(seed):
     first = run_probed(BASE, seed)
     assert (first.found, first.scenario) == ((), "")

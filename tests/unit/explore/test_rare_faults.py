@@ -86,7 +86,7 @@ def test_adding_rare_faults_leaves_the_other_faults_of_a_seed_unchanged(
     monkeypatch.setattr("chainsim.explore.generate.faults.combinations.SILENCE_CHANCE", 0)
     monkeypatch.setattr("chainsim.explore.generate.faults.other_nodes.FORGERS", ())
     monkeypatch.setattr("chainsim.explore.generate.strategies.bare_quorum.CHANCE", 0)
-    for seed in range(sized(15, 40)):
+    for seed in range(sized(6, 40)):
         with chance(0):
             without = drawn(strategy, seed)
         with chance(1_000_000):
@@ -100,7 +100,7 @@ def test_adding_rare_faults_leaves_the_other_faults_of_a_seed_unchanged(
 @pytest.mark.parametrize("strategy", DRAWING)
 def test_rare_faults_are_temporary_valid_and_within_the_budget(strategy: str) -> None:
     with chance(1_000_000):
-        for seed in range(sized(15, 40)):
+        for seed in range(sized(6, 40)):
             scenario = drawn(strategy, seed)
             assert len(hostile_in(scenario)) <= max_faulty(len(scenario.validators))
             for fault in scenario.faults:

@@ -8,6 +8,7 @@ from chainsim.explore.generate.faults.rotation import turn_of
 from chainsim.explore.generate.model import behaviours_of, model_of, possible
 from chainsim.explore.sweep.strategies import drawn
 from scenarios.derived_facts import protocol_declaration
+from tests.cases import sized
 
 
 def base_of(protocol):
@@ -26,7 +27,9 @@ def test_each_attack_has_one_turn_before_any_has_two(first):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("protocol", "first"), [("pbft", 0), ("pbft", 7_013), ("qbft", 500)])
+@pytest.mark.parametrize(
+    ("protocol", "first"), [("pbft", 7_013), ("qbft", 500), *sized([], [("pbft", 0)])]
+)
 def test_48_consecutive_seeds_draw_every_attack(protocol, first):
     base = base_of(protocol)
     model, behaviours = model_of(base), set()

@@ -9,6 +9,7 @@ from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.trace.records import MessageMoved
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
+from tests.cases import sized
 from tests.unit.explore.support import job
 
 pytestmark = pytest.mark.slow
@@ -56,7 +57,7 @@ def test_hold_without_a_known_type_is_refused(until, error):
         held(until=until)
 
 
-@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.parametrize("protocol", sized(["qbft"], ["pbft", "qbft"]))
 def test_saved_scenario_repeats_a_run_with_drawn_holds(protocol):
     own = job(protocol)
     outcome, scenario = aim(own, run_to_hold(own.base, own.model, 3), Holder)

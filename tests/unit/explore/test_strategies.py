@@ -34,7 +34,7 @@ def test_generated_scenario_is_deterministic_and_round_trips_through_toml(strate
     base = shipped_base()
     model = model_of(base)
     draw = STRATEGIES[strategy].draw
-    for seed in sized(SEEDS[:8], SEEDS):
+    for seed in sized(SEEDS[:3], SEEDS):
         scenario = draw(base, model, seed)
         assert scenario == draw(base, model, seed)
         assert load_text(resolved_toml(scenario)) == scenario
@@ -43,7 +43,7 @@ def test_generated_scenario_is_deterministic_and_round_trips_through_toml(strate
 
 @pytest.mark.parametrize("strategy", sorted(WITH_NETWORK))
 def test_every_generated_scenario_stays_within_the_fault_budget(strategy: str) -> None:
-    for seed in range(sized(50, 300)):
+    for seed in range(sized(25, 300)):
         scenario = shipped_draw(strategy, seed)
         n = len(scenario.validators)
         hostile = hostile_in(scenario)

@@ -15,6 +15,7 @@ from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.outcomes.current_prices import CurrentPrices
 from nodes.ledger.values.records import Series
 from scenarios.support.rng import Stream
+from tests.cases import sized
 from tests.unit.ledger.quantlib_terms import DAY_COUNTS, day_of, quantlib_schedule, series_of
 from tests.unit.ledger.support import GENESIS
 
@@ -53,8 +54,8 @@ def percent(yield_pct: Decimal | None) -> float:
     return float(yield_pct)
 
 
-def test_100_bonds_have_the_prices_yields_and_interest_of_quantlib() -> None:
-    for seed in range(100):
+def test_random_bonds_have_the_prices_yields_and_interest_of_quantlib() -> None:
+    for seed in range(sized(30, 100)):
         stream = Stream(seed, "bond")
         issue = date(2024, stream.between(1, 12), stream.between(1, 27))
         name, frequency = stream.pick(("ACT/ACT-ICMA", "30E/360")), stream.pick((1, 2, 4))
@@ -82,8 +83,8 @@ def test_100_bonds_have_the_prices_yields_and_interest_of_quantlib() -> None:
         assert percent(prices.yield_pct("s")) == pytest.approx(expected, abs=1e-7), seed
 
 
-def test_100_bills_keep_the_yield_that_quantlib_finds_for_their_price() -> None:
-    for seed in range(100):
+def test_random_bills_keep_the_yield_that_quantlib_finds_for_their_price() -> None:
+    for seed in range(sized(30, 100)):
         stream = Stream(seed, "bill")
         issue, name = date(2027, 1, 1) + timedelta(seed), stream.pick(("ACT/365", "ACT/360"))
         maturity = issue + timedelta(weeks=stream.between(4, 52))

@@ -219,8 +219,8 @@ def test_other_weekends_give_the_business_days_and_coupon_dates_of_quantlib(week
         check_cash_flows(series, closed)
 
 
-def test_bids_at_negative_yields_get_the_prices_of_quantlib_for_200_bills_and_bonds() -> None:
-    for seed in range(200):
+def test_bids_at_negative_yields_get_the_prices_of_quantlib() -> None:
+    for seed in range(sized(50, 200)):
         stream = Stream(seed, "negative yields")
         series = random_series(stream)
         age = stream.below((series.maturity_date - series.issue_date).days // 2)

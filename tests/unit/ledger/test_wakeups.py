@@ -26,6 +26,7 @@ from nodes.ledger.values.codes import Refused
 from nodes.ledger.values.market_records import Arrival, Lot, Payment
 from nodes.ledger.values.records import Rules
 from scenarios.support.rng import Stream
+from tests.cases import sized
 from tests.unit.ledger.queue_market import (
     BOND,
     FIRMS,
@@ -151,7 +152,7 @@ def reinstall(desk: Market) -> None:
         desk.ledger.install(old.height, desk.time_us, *old.trees)
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(sized(2, 3)))
 def test_selective_retries_settle_the_same_items_as_retrying_the_whole_queue(
     monkeypatch: pytest.MonkeyPatch, seed: int
 ) -> None:

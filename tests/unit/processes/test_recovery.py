@@ -28,6 +28,7 @@ from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Predecessor
 from nodes.ledger.succession import opening_balances, successor_of
 from scenarios.loader import load, load_text
+from tests.cases import sized
 from tests.stored.archives import unpack
 from tests.stored.deployment import SAMPLES, restore_keys
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
@@ -41,7 +42,7 @@ def payment(rupees: int, reference: str) -> list[Order]:
     return [Order(operation_of("TRANSFER", body), reference)]
 
 
-@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.parametrize("protocol", sized(["qbft"], ["pbft", "qbft"]))
 async def test_recovered_network_has_each_payment_once_and_passes_the_checks(
     tmp_path, nursery, autojump_clock, monkeypatch, protocol
 ) -> None:
@@ -265,12 +266,12 @@ def test_money_checks_pass_on_a_ledger_that_starts_from_a_recovered_state() -> N
 
 
 def test_recovered_ledger_and_its_audit_inherit_debts_and_pledges() -> None:
-    credit = ("genesis.rules_version=7", 'workload[0].features=["credit"]', "workload[0].cycles=3")
+    credit = ('workload[0].features=["credit"]', "workload[0].cycles=3")
     assert inherited_findings(1, 8, *credit) == []
 
 
 def test_recovered_ledger_and_its_audit_keep_counts_and_holding_periods() -> None:
-    limits = ("genesis.rules_version=10", 'workload[0].features=["limits"]', "workload[0].cycles=3")
+    limits = ('workload[0].features=["limits"]', "workload[0].cycles=3")
     assert inherited_findings(1, 8, *limits) == []
 
 
@@ -280,5 +281,5 @@ def test_recovered_ledger_and_its_audit_keep_shortfalls_and_halts() -> None:
 
 
 def test_urgent_payments_keep_their_turn_in_a_recovered_state() -> None:
-    queues = ("genesis.rules_version=7", 'workload[0].features=["queues"]', "workload[0].cycles=3")
+    queues = ('workload[0].features=["queues"]', "workload[0].cycles=3")
     assert inherited_findings(3, 8, *queues) == []

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 import QuantLib as ql  # noqa: N813
 
+from tests.cases import sized
 from tests.unit.scenarios.files.calendars import loaded
 
 pytestmark = pytest.mark.slow
@@ -62,7 +63,9 @@ def silent_differences(name, counterpart):
     ]
 
 
-@pytest.mark.parametrize("row", list(csv.DictReader(PAIRS)), ids=lambda row: row["calendar"])
+@pytest.mark.parametrize(
+    "row", list(csv.DictReader(PAIRS))[:: sized(4, 1)], ids=lambda row: row["calendar"]
+)
 def test_holidays_differ_from_quantlib_only_on_warned_or_listed_days(row):
     listed = [row["only quantlib closes"], row["only chainsim closes"]]
     assert silent_differences(row["calendar"], row["quantlib"]) == listed

@@ -11,6 +11,7 @@ from chainsim.testing.stepping import messages
 from chainsim.testing.trio_tests import trio_seed
 from chainsim.testing.trio_tests.clock import NetworkClock
 from chainsim.trace import records
+from tests.cases import sized
 from tests.sources import ROOT
 
 
@@ -244,7 +245,7 @@ def test_a_time_out_says_that_the_event_is_past_or_belongs_to_a_client():
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 def test_recording_messages_does_not_move_a_stop_at_a_height(protocol):
-    for seed in range(1, 6):
+    for seed in range(1, sized(3, 6)):
         stops = set()
         for records_messages in (False, True):
             c = cluster(protocol=protocol, seed=seed, messages=records_messages)

@@ -6,6 +6,7 @@ from html import unescape
 import pytest
 
 import chainsim
+from tests.cases import sized
 from tests.unit.cli.stress_market import MARKET, RATE, log
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
@@ -156,7 +157,7 @@ def test_a_bank_is_also_tested_when_another_bank_is_most_critical(stress):
     assert held_up == [("cedar", 1150_00), ("birch", 1100_00)]
 
 
-@pytest.mark.parametrize("every", ["2h", "119m"])
+@pytest.mark.parametrize("every", sized(["119m"], ["2h", "119m"]))
 def test_the_latest_finish_survives_a_grid_that_ends_just_before_the_close(stress, every):
     # Alder's last payment is due at 14:40, and the market closes at 16:00.
     section, _ = stress("workload[1].steps[2].at=880m", every=every)
