@@ -17,7 +17,7 @@ PAGE = (ROOT / "docs/internals/architecture.md").read_text("utf-8")
 CONTRACTS = configparser.ConfigParser()
 CONTRACTS.read(ROOT / ".importlinter", "utf-8")
 CRASH = """
-schema = 2
+schema = 6
 name = "crash"
 duration = "20s"
 validators = 4

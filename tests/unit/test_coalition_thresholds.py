@@ -27,7 +27,7 @@ RAFT = {"consensus": {"protocol": "raft"}}
 def network(n, **fields):
     validators = [{"id": f"v{i}", "role": "exchange" if i < 2 else "bank"} for i in range(n)]
     return chainsim.load(
-        {"schema": 4, "name": "seats", "duration": "1s", "validators": validators} | fields
+        {"schema": 6, "name": "seats", "duration": "1s", "validators": validators} | fields
     )
 
 

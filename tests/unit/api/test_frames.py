@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 REGISTER = pd.DataFrame(
     {"Konto": ["bank-a/x", "bank-b/y"], "Amount": [0.1 + 0.2, 2], "Status": ["open", "shut"]}
 )
-BASE = {"schema": 2, "name": "t", "duration": "2s", "validators": 4}
+BASE = {"schema": 6, "name": "t", "duration": "2s", "validators": 4}
 
 
 @pytest.mark.parametrize("kind", CLEAN)

@@ -13,7 +13,7 @@ from tests.unit.cli.conftest import Chainsim, chainsim
 __all__ = ["chainsim"]
 
 MORNING = """
-schema = 3
+schema = 6
 name = "morning"
 duration = "100h"
 validators = 4

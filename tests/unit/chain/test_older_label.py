@@ -12,6 +12,7 @@ from tests.unit.chain.edits import execute
 pytestmark = pytest.mark.slow
 
 
+# Old version: the folder claims to be from release 0.11.0, which read schema 4.
 def recorded(out, rules_version, **settings):
     scenario = {
         "schema": 4,

@@ -42,7 +42,7 @@ def recorded(tmp_path_factory):
     def record(protocol: str) -> Path:
         rotation = {"kind": "rotate-key", "node": "v0", "at": "1s"}
         scenario = {
-            "schema": 4,
+            "schema": 6,
             "name": "edited",
             "duration": "30s",
             "validators": 4,

@@ -126,6 +126,7 @@ APPROVAL = tx(
 drop = dropped_guard
 
 # fmt: off
+# Old version: only rules before 13 refuse a second fixing, so one mutant needs them.
 BUGS: dict[str, list[tuple[Edit, Script]]] = {
     "consent": [
         (drop(credit, "_own_account", "E_ROLE"), play(sample(s.draw_credit, by="dealer-2"))),

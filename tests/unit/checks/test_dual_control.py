@@ -22,6 +22,7 @@ def flawed(monkeypatch):
     return TracedDesk()
 
 
+# Old version: only rules before 8 let one authority register another.
 @pytest.fixture
 def upgraded():
     """A ledger on which the licensor registered the ministry ``own`` before version 8."""

@@ -15,6 +15,7 @@ from nodes.ledger.context import TxContext
 from nodes.ledger.issuance import auction_outcome, offer_settlement
 from nodes.ledger.settlement import matching, restraint
 from nodes.ledger.values.records import Rules
+from nodes.ledger.versions import LATEST_RULES
 from tests.mutants.edits import Edit, table
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.samples import bid_body, dvp_body
@@ -23,7 +24,7 @@ from tests.unit.ledger.support import AUCTION_DAY, GENESIS, MILLION, PIB, SETTLE
 Script = Callable[[], TracedDesk]
 
 
-def opened(version: int = 10, **rules: Any) -> TracedDesk:
+def opened(version: int = LATEST_RULES, **rules: Any) -> TracedDesk:
     parties = tuple(
         replace(party, country="AE") if party.id in ("ali", "dealer-2") else party
         for party in GENESIS.parties

@@ -10,7 +10,7 @@ from scenarios.loader import load_text
 pytestmark = pytest.mark.slow
 
 EMPTY = """
-schema = 1
+schema = 6
 name = "empty"
 duration = "3s"
 validators = 4

@@ -19,10 +19,12 @@ UNWANTED = ("NO_COLOR", "FORCE_COLOR", "COLUMNS", "PYTHONOPTIMIZE", "TTY_COMPATI
 """Environment variables that would change the output's colour or width, or strip assertions."""
 
 SMALL = """
-schema = 1
+schema = 6
 name = "small"
 seed = 5
 duration = "20s"
+ends_with_work = true
+calendar.day = "20s"
 validators = 4
 [consensus]
 signatures = "fast"
@@ -30,6 +32,7 @@ signatures = "fast"
 include = "cash"
 [[workload]]
 kind = "transfers"
+arrivals = "even"
 rate = "10/s"
 start = "1s"
 stop = "2s"

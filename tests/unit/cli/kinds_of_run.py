@@ -35,7 +35,7 @@ COMMAND = shlex.join([sys.executable, "-S", "-c", f"exec({SELFISH_CHILD!r})"])
 """``Selfish`` behind the pipe."""
 
 NETWORK = """
-schema = 4
+schema = 6
 name = "tiny"
 duration = "2s"
 validators = [{ id = "n1" }, { id = "n2" }, { id = "n3" }]

@@ -1,7 +1,7 @@
 """A market of one day whose harm from each outage can be worked out by hand."""
 
 MARKET = """
-schema = 3
+schema = 6
 name = "market"
 duration = 2027-03-11T20:00:00
 validators = [
@@ -13,6 +13,7 @@ validators = [
 network.latency = { kind = "constant", value = "2ms" }
 calendar = { start = 2027-03-11, day = "24h", hours = "10:00-16:00" }
 consensus.signatures = "fast"
+expect.refusals = "report"  # The outages make steps fail.
 faults = [{ kind = "crash", node = "alder.desk", at = 2027-03-11T14:00:00, for = "2h" }]
 
 [genesis]

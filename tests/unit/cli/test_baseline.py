@@ -11,7 +11,7 @@ from scenarios.loader import load_text
 pytestmark = pytest.mark.slow
 
 TEXT = """
-schema = 3
+schema = 6
 name = "compared"
 duration = "30s"
 validators = 4

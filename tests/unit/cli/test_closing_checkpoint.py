@@ -56,7 +56,7 @@ def test_only_a_quorum_of_running_honest_validators_signs(tmp_path, second, is_s
         faults.append(second | {"node": "v2", "at": "2s"})
     steps = [{"at": at, "from": "bank-a", "tx": "NOOP"} for at in ("1s", "3s")]
     scenario = {
-        "schema": 5,
+        "schema": 6,
         "name": "closing",
         "duration": "5s",
         "validators": 4,
@@ -72,7 +72,7 @@ def test_only_a_quorum_of_running_honest_validators_signs(tmp_path, second, is_s
 
 def test_last_stored_block_is_signed_although_the_run_went_on_for_its_checks(tmp_path):
     steps = [{"at": at, "from": "bank-a", "tx": "NOOP"} for at in ("1s", "4999ms")]
-    scenario = {"schema": 5, "name": "closing", "duration": "5s", "validators": 4}
+    scenario = {"schema": 6, "name": "closing", "duration": "5s", "validators": 4}
     scenario |= {"genesis": {"include": "market"}, "steps": steps}
     result = verify_folder(api.run(scenario, out=tmp_path).folder)
     assert result.complete

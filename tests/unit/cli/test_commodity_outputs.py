@@ -12,7 +12,7 @@ from nodes.ledger.values.records import OPEN_ENDED
 pytestmark = pytest.mark.slow
 
 SCENARIO = """
-schema = 5
+schema = 6
 name = "grain"
 validators = 4
 calendar.start = 2027-03-01

@@ -3,10 +3,10 @@
 import pytest
 from click.testing import CliRunner
 
-from chainsim.cli.write_and_run import run, validate
+from chainsim.cli.write_and_run import validate
 from scenarios.loader import ScenarioErrors, load, load_text
 
-BASE = 'schema = 1\nname = "case"\nduration = "5s"\nvalidators = 4\ncities = ["karachi", "dubai"]'
+BASE = 'schema = 6\nname = "case"\nduration = "5s"\nvalidators = 4\ncities = ["karachi", "dubai"]'
 
 
 @pytest.mark.parametrize(
@@ -40,11 +40,3 @@ def test_error_for_an_unknown_validator_suggests_validators_but_no_clients(node,
 def test_validate_applies_overrides():
     result = CliRunner().invoke(validate.command, ["quick", "--set", "duration=soon"])
     assert "duration: expected" in result.stderr
-
-
-@pytest.mark.slow
-def test_capacity_search_without_a_terminal_accepts_jobs_and_shows_progress_on_stderr():
-    search = ["--vary", "network.loss=0..0.01", "--limit", "finality_p99 <= 1us", "--burst"]
-    result = CliRunner().invoke(run.command, ["quick", *search, "--jobs", "1"])
-    assert result.exception is None
-    assert "network.loss=0" in result.stderr

@@ -29,7 +29,7 @@ LOWEST = {
     "money": "0.00 EUR",
     "dollars": "0.00 USD",
 }
-URGENT = ("genesis.rules_version=7", "workload[1].steps[4].body.urgent=true")
+URGENT = ("workload[1].steps[4].body.urgent=true",)
 HALT = "faults[0].node=city:north"
 ISSUERS = """parties = [
   { id = "state", role = "ministry", city = "south", country = "DE" },

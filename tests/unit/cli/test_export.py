@@ -28,7 +28,7 @@ from tests.unit.cli.conftest import Chainsim
 pytestmark = pytest.mark.slow
 
 CASH = """
-schema = 1
+schema = 6
 name = "cash-desk"
 title = "Notes are paid in and out"
 duration = "60s"

@@ -16,12 +16,17 @@ from tests.simulation.skipping.idle_faults import EXAMPLES, is_steady, scenario_
 pytestmark = pytest.mark.slow
 
 LATE = """
-schema = 2
+schema = 6
 name = "late"
 duration = "9h"
 validators = 4
 consensus.signatures = "fast"
-workload = [{ kind = "transfers", rate = "1/s", start = "6000s", stop = "6002s" }]
+[[workload]]
+kind = "transfers"
+rate = "1/s"
+arrivals = "even"
+start = "6000s"
+stop = "6002s"
 """
 STEADY = ("workload[0].start=0s", "workload[0].stop=600s")
 LOSSY_HOUR = ("duration=1h", "workload[0].start=50m", "workload[0].stop=3002s", "network.loss=0.01")

@@ -14,7 +14,7 @@ from tests.unit.cli.conftest import Chainsim
 TITLE = "\x1b[31mred\x1b]0;title\x07 \u202eabc\x9b2J [/x] [bold]:smile: </script><b>&"
 SHOWN = "[31mred]0;title abc2J [/x] [bold]:smile: </script><b>&"
 SCENARIO = """
-schema = 1
+schema = 6
 name = "foreign"
 title = "\\u001b[31mred\\u001b]0;title\\u0007 \\u202eabc\\u009b2J [/x] [bold]:smile: </script><b>&"
 duration = "10s"
@@ -79,7 +79,8 @@ def test_name_keeps_its_script_in_the_summary_and_exports(
         'file = "t", text = "Time,From,To,Amount\\n00:01,bank-a,করিম,5", defaults.role = "dealer"'
     )
     text = SCENARIO.partition('kind = "script"')[0] + f'kind = "log"\nrows = {{ {rows} }}'
-    (tmp_path / "log.toml").write_text(text, encoding="utf-8")
+    # With such short days, the payment is delayed, and so the summary lists it.
+    (tmp_path / "log.toml").write_text(f'calendar.day = "20s"{text}', encoding="utf-8")
     assert "to করিম (party/cash)" in chainsim("run", "./log.toml", "--verbose").stdout
     chainsim("export", "@last", "--format", "csv", "-o", "tables")
     assert "party,করিম" in (tmp_path / "tables" / "party_names.csv").read_text("utf-8")

@@ -13,7 +13,7 @@ from tests.unit.cli.printed import told
 pytestmark = pytest.mark.slow
 
 SCENARIO = """
-schema = 3
+schema = 6
 name = "full-queue"
 duration = 2027-03-01T20:00:00
 calendar = { start = 2027-03-01, day = "24h", hours = "09:00-17:00" }

@@ -37,7 +37,7 @@ class Own({base}):
     def {hook}(self, *arguments):
         mistake(self)
 """
-SCENARIO = """schema = 5
+SCENARIO = """schema = 6
 name = "own"
 duration = "2s"
 validators = 4

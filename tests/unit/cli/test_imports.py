@@ -101,7 +101,7 @@ def test_run_warns_only_of_holidays_within_it_and_prints_no_notes(
 ) -> None:
     """Some German regions close on 6 January."""
     Path("s.toml").write_text(
-        'schema = 3\nname = "s"\nvalidators = 4\nduration = "90s"\n'
+        'schema = 6\nname = "s"\nvalidators = 4\nduration = "90s"\ncalendar.day = "20s"\n'
         f'calendar.start = {start}\ngenesis = {{ include = "cash", calendar = "country:DE" }}\n'
     )
     done = chainsim("run", "s.toml")

@@ -20,12 +20,13 @@ pytestmark = pytest.mark.slow
 FOR_ENGINEERS = re.compile(r"(?<!-)\b[0-9a-f]{8,}\b|\brules? \d|kind = ")
 """A hash outside a folder's name, a rule's number, or a quoted fault."""
 STALL = """
-schema = 4
+schema = 6
 name = "two-of-four-validators-are-down-until-the-end-of-the-run"
 duration = "3s"
+calendar.day = "20s"
 validators = 4
 consensus.signatures = "fast"
-workload = [{ kind = "transfers", rate = "1/s", start = "2s", stop = "3s" }]
+workload = [{ kind = "transfers", rate = "1/s", arrivals = "even", start = "2s", stop = "3s" }]
 faults = [{ kind = "crash", nodes = ["v0", "v1"], at = "1s" }]
 """
 

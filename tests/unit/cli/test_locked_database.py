@@ -27,11 +27,13 @@ def browser(file):
 
 def test_a_finished_run_is_read_despite_a_lock(chainsim, chain):
     commands = ("verify last", "show last", "export last --format csv", "replay last --verify")
+    unlocked = chainsim("show", "last").stdout
     with browser(chain) as connection:
         connection.execute("BEGIN EXCLUSIVE")
         for command in commands:
             done = chainsim(*command.split())
             assert done.returncode == 0, (command, done.stderr)
+        assert chainsim("show", "last").stdout == unlocked
 
 
 def test_a_locked_database_of_an_unfinished_run_is_called_locked(chain):

@@ -93,7 +93,7 @@ public_key = "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a"
 
 
 def test_summary_lists_a_member_without_a_node_as_down(tmp_path: Path) -> None:
-    head = 'schema = 1\nname = "x"\nduration = "9s"\nvalidators = 4\n'
+    head = 'schema = 6\nname = "x"\nduration = "9s"\nvalidators = 4\n'
     scenario = load_text(f'{head}genesis = {{ include = "cash" }}\n[consensus]{ADD_MEMBER}')
     *_, last = run_recorded(scenario, tmp_path, "off").nodes
     assert (last.id, last.up, last.came_and_went) == ("dealer-a", False, "joined at height 11")

@@ -19,7 +19,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 # The outage carries the transfer past the close, and the queued payment past its deadline.
 MARKET = """
-schema = 2
+schema = 6
 name = "close"
 duration = "18h"
 validators = 4

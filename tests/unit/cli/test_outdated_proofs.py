@@ -12,7 +12,7 @@ from tests.stored.runs import RUNS, VERBS
 pytestmark = pytest.mark.slow
 
 WITHOUT_QUORUM = """
-schema = 5
+schema = 6
 name = "without-quorum"
 duration = "20s"
 validators = 4

@@ -8,11 +8,12 @@ import pytest
 import chainsim as api
 from chainsim.runs.build import build
 from chainsim.testing import cluster
+from tests.cases import sized
 from tests.own_attacks import SECOND_VOTE, Harmless, Mute, SecondVote
 from tests.unit.dashboard.support import finish, live
 
 BASE = """
-schema = 4
+schema = 6
 name = "attacked"
 duration = "20s"
 validators = 4
@@ -43,7 +44,7 @@ def text(behaviour: str) -> str:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.parametrize("protocol", sized(["qbft"], ["pbft", "qbft"]))
 def test_python_takes_the_class_and_its_forgeries_convict_the_validator(protocol):
     fault = {"kind": "byzantine", "node": "v1", "behaviour": SecondVote}
     settings = {"consensus.protocol": protocol, "faults": [fault], "expect.culprits": ["v1"]}

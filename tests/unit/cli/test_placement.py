@@ -10,7 +10,7 @@ import chainsim as api
 from tests.unit.cli.conftest import Chainsim
 
 NETWORK = """
-schema = 1
+schema = 6
 name = "placed"
 duration = "5s"
 consensus.signatures = "fast"

@@ -151,9 +151,10 @@ def test_progress_names_a_violation_at_once_and_in_every_later_line(
 ) -> None:
     coalition = '{ kind = "byzantine", nodes = ["v0", "v1"], behaviour = "collude" }'
     scenario = loader.load_text(f"""
-        schema = 4
+        schema = 6
         name = "fork"
         duration = "5s"
+        calendar.day = "20s"  # With short days, times are given in seconds.
         validators = 4
         workload = [{{ kind = "transfers", rate = "2/s", start = "1s", stop = "2s" }}]
         faults = [{coalition}]

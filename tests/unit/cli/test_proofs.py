@@ -23,7 +23,7 @@ pytestmark = pytest.mark.usefixtures("shared_signature_verdicts")
 SIGNED = {"consensus.signatures": "ed25519"}
 VERIFY = ("verify", "proof.json", "--genesis", "genesis.json")
 CHANGING = """
-schema = 4
+schema = 6
 name = "changing"
 duration = "60s"
 validators = 4
@@ -41,17 +41,17 @@ kind = "script"
 at = "1s"
 from = "bank-b"
 tx = "ACCOUNT_OPEN"
-body = { id = "later", owner = "bank-b" }
+body = { id = "bank-b/later", owner = "bank-b" }
 [[workload.steps]]
 at = "10s"
 from = "bank-a"
 tx = "TRANSFER"
-body = { source = "bank-a/cash", target = "later", amount = "12.50 PKR" }
+body = { source = "bank-a/cash", target = "bank-b/later", amount = "12.50 PKR" }
 [[workload.steps]]
 at = "11s"
 from = "bank-b"
 tx = "PAYMENT_QUEUE"
-body = { source = "bank-a/cash", target = "later", amount = "1.00 PKR" }
+body = { source = "bank-a/cash", target = "bank-b/later", amount = "1.00 PKR" }
 [[workload.steps]]
 at = "12s"
 from = "mof"
@@ -69,7 +69,7 @@ issuer_account = "mof/cash"
 at = "13s"
 from = "bank-a"
 tx = "TRANSFER"
-body = { source = "bank-a/bonds", target = "later", amount = "5.00 PKR NEW" }
+body = { source = "bank-a/bonds", target = "bank-b/later", amount = "5.00 PKR NEW" }
 [[workload.steps]]
 at = "14s"
 from = "pvara"
@@ -142,7 +142,7 @@ def test_a_proof_follows_two_changes_of_membership_and_later_definitions(chainsi
     text = proven(chainsim, folder, "bank-a#1")
     assert "bank-a pays bank-b 12.50 PKR" in text
     assert "3 of 4 validators, after 2 changes" in text
-    assert "later of bank-b held 12.50 PKR" in proven(chainsim, folder, "later")
+    assert "bank-b/later of bank-b held 12.50 PKR" in proven(chainsim, folder, "bank-b/later")
     assert "the ledger had refused bank-b#2" in proven(chainsim, folder, "bank-b#2")
     assert "asks to transfer 5.00 PKR of NEW to bank-b" in proven(chainsim, folder, "bank-a#2")
 

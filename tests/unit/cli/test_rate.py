@@ -230,6 +230,7 @@ def test_range_is_searched_once_for_each_size(chainsim: Chainsim):
     found = {it["validators"]: it["holds_up_to"] for it in csv.DictReader(done.stdout.splitlines())}
     assert list(found) == ["4", "7"]
     assert all(40 <= float(rate.removesuffix("/s")) <= 80 for rate in found.values())
+    assert "rate=20/s" in done.stderr  # Without a terminal, each trial is a line of progress.
 
 
 @pytest.mark.slow

@@ -17,6 +17,7 @@ from chainsim.explore.shrink.listing import step_lines
 from chainsim.report.terminal.summary import print_summary
 from scenarios.loader import load, load_text
 from scenarios.workload.script import Script, Step
+from tests.cases import sized
 from tests.unit.dashboard.support import finish, in_view, live, screen
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
@@ -25,7 +26,7 @@ RAW = re.compile(r"(?<![\w.,/#-])(?:\d{5,}(?![\w-])|\d{4}\.\d+|\d{4} [A-Z]{3})")
 """Matches a long number without separators, but no part of a name, a date or a digest."""
 
 MARKET = """
-schema = 1
+schema = 6
 name = "yen"
 duration = "5s"
 validators = 4
@@ -42,7 +43,7 @@ parties = [
 ]
 accounts = [
   { id = "mof/cash", owner = "mof", balance = ["1234567 JPY"] },
-  { id = "a/bonds", owner = "a", balance = ["25000000 B"] },
+  { id = "a/bonds", owner = "a", balance = ["25000.000 KWD B"] },
 ]
 
 [[genesis.series]]
@@ -57,7 +58,7 @@ coupon = 6.5
 [expect]
 balance = [
   { account = "mof/cash", amount = "1234567 JPY" },
-  { account = "a/bonds", amount = "26000000 B" },
+  { account = "a/bonds", amount = "26000.000 KWD B" },
 ]
 metric = [{ name = "transactions_offered", op = "<=", value = 20000 }]
 """
@@ -129,7 +130,13 @@ def test_listed_bid_is_a_face_value_of_the_series_of_its_auction() -> None:
 
 
 @pytest.mark.parametrize(
-    "name", ["sovereign-day", "cap-race", "euro-retail-bond", "stale-vault-attestation", "gridlock"]
+    "name",
+    [
+        "euro-retail-bond",
+        "stale-vault-attestation",
+        "gridlock",
+        *sized([], ["sovereign-day", "cap-race"]),
+    ],
 )
 def test_no_output_of_a_shipped_scenario_has_a_raw_amount(chainsim, shipped_run, name: str) -> None:
     pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")

@@ -102,8 +102,11 @@ def test_users_own_workbook_is_not_replaced(chainsim, run):
 
 def test_tables_of_an_earlier_release_are_replaced(chainsim, run):
     earlier = next((Path(__file__).parents[2] / "stored/6f8ddc4").glob("*/chain.sqlite")).parent
+    balances = []
     for source in (earlier, run, earlier):
         assert chainsim("export", str(source), "--format", "csv", "-o", "out").returncode == 0
+        balances.append(Path("out/balances.csv").read_bytes())
+    assert balances[0] == balances[2] != balances[1]
 
 
 def test_exported_table_is_kept_once_the_scenario_reads_it(chainsim, run, small):
@@ -122,6 +125,8 @@ def test_device_and_file_that_the_shell_has_opened_are_written(chainsim, run):
         print("earlier line", file=log, flush=True)
         target = f"/dev/fd/{log.fileno()}"
         assert chainsim("export", run, "--format", "genesis", "-o", target).returncode == 0
+    assert chainsim("export", run, "--format", "genesis", "-o", "plain").returncode == 0
+    assert Path("log").read_bytes().endswith(Path("plain").read_bytes())
 
 
 FAILING = 'extends = "quick"\nconsensus.quorum = 4\nfaults = ["crash v0 at 0s"]\n'

@@ -7,6 +7,7 @@ import pytest
 from chainsim import ScenarioWarning, run
 from chainsim.testing import cluster
 
+# Old version: the tests follow a warning about a data file, which schema 6 would refuse.
 SCENARIO = """
 schema = 5
 name = "market"
@@ -23,7 +24,7 @@ balances = { file = "table.csv", defaults = { custodian = "bank" } }
 
 @pytest.fixture
 def market(tmp_path, monkeypatch):
-    """A scenario file whose register gets a warning, which schema 6 would make an error."""
+    """A scenario file whose register gets a warning."""
     monkeypatch.chdir(tmp_path)
     (tmp_path / "table.csv").write_text("Holder,Country,Asset,Amount\nOak,T.C.,TRY,15\n")
     (tmp_path / "market.toml").write_text(SCENARIO)

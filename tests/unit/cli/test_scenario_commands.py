@@ -41,7 +41,7 @@ def test_new_rejects_a_path_in_a_missing_folder(tmp_path: Path) -> None:
 def test_validate_lists_every_error_of_every_file(tmp_path: Path) -> None:
     good, bad = tmp_path / "good.toml", tmp_path / "bad.toml"
     invoke("new", str(good))
-    bad.write_text('schema = 1\nname = "bad"\nsped = 3\nvalidators = "many"\n')
+    bad.write_text('schema = 6\nname = "bad"\nsped = 3\nvalidators = "many"\n')
     code, text = invoke("validate", str(bad), str(good))
     assert code == 2
     assert f"{good}: good is a valid scenario" in text
@@ -126,6 +126,7 @@ def test_show_writes_toml_as_utf_8_in_any_locale() -> None:
     assert "Crédit Łódź".encode() in result.stdout_bytes
 
 
+# Old version: the migration is what is printed.
 def test_validate_prints_the_settings_of_the_migration(chainsim, tmp_path):
     (old := tmp_path / "old.toml").write_text('schema = 2\nduration = "30s"')
     assert chainsim("validate", str(old)).stdout.splitlines()[1:] == [

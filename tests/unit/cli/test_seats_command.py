@@ -193,7 +193,7 @@ def test_seats_says_when_no_placement_survives_the_loss_of_each_city(
 ) -> None:
     validators = ",".join(f'{{id="v{n}",city="{city}"}}' for n, city in enumerate(cities))
     Path("placed.toml").write_text(
-        f'schema = 3\nname = "placed"\nduration = "1s"\nvalidators = [{validators}]\n'
+        f'schema = 6\nname = "placed"\nduration = "1s"\nvalidators = [{validators}]\n'
         f'consensus.protocol = "{protocol}"\n'
         'network.latency = { kind = "constant", value = "2ms" }\n'
     )

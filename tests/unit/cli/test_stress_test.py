@@ -149,7 +149,7 @@ def test_lists_keep_their_order_unless_they_are_ranked(chainsim):
 @pytest.mark.slow
 def test_without_assets_the_longest_wait_ranks_and_ranges_follow_other_settings():
     found = api.vary(
-        'schema = 3\nname = "n"\nduration = "30s"\nvalidators = 4\nconsensus.signatures = "fast"\n'
+        'schema = 6\nname = "n"\nduration = "30s"\nvalidators = 4\nconsensus.signatures = "fast"\n'
         'workload = [{ kind = "requests", rate = "2/s", arrivals = "random", stop = "3s" }]\n',
         {"validators": [4, 5], "faults[0].node": "every:validator"},
         ['faults=[{kind="crash",at="1s",for="9s"}]'],

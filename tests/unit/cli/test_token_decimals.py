@@ -13,6 +13,7 @@ from chainsim.explore.shrink.listing import step_lines
 from chainsim.report.pages.ledger import read_ledger_measures
 from nodes.ledger.execution import Ledger
 from nodes.ledger.transactions import decode
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import context_of
@@ -21,7 +22,7 @@ from scenarios.support.keys import Keys
 from scenarios.workload.script import Script, step_of
 
 MARKET = """
-schema = 1
+schema = 6
 name = "tokens"
 duration = "35s"
 validators = 4
@@ -42,7 +43,7 @@ parties = [
 accounts = [
   { id = "mof/cash", owner = "mof", balance = ["100 USDC"] },
   { id = "a/cash", owner = "a", balance = ["2000000000 USDC"] },
-  { id = "a/bonds", owner = "a", balance = ["50.00 USDC B"] },
+  { id = "a/bonds", owner = "a", balance = ["50.00 USDC B"], cash_account = "a/bonds" },
   { id = "b/cash", owner = "b", balance = ["0.25 USDC"] },
   { id = "b/bonds", owner = "b" },
 ]
@@ -109,7 +110,6 @@ def errors(text: str, *settings: str, folder: Path | None = None) -> list[str]:
 
 
 @pytest.mark.slow
-@pytest.mark.filterwarnings("ignore:coupons and redemptions go to")
 @pytest.mark.parametrize(
     ("places", "coupon", "zeros"), [(2, "1.63", "00"), (6, "1.625000", "000000")]
 )
@@ -150,10 +150,9 @@ def test_every_output_shows_a_token_with_its_decimals(
 
 @pytest.mark.slow
 def test_written_and_shrunk_scenarios_load_to_the_same_transactions() -> None:
+    rules = f"genesis.rules_version={LATEST_RULES}"  # as a brief copy has it
     transfers = '[[workload]]\nkind = "transfers"\nrate = "9/s"\nstop = "3s"\n'
-    scenario = load_text(
-        MARKET + transfers + EXPECT % "1.63", overrides=["genesis.rules_version=3"]
-    )
+    scenario = load_text(MARKET + transfers + EXPECT % "1.63", overrides=[rules])
     genesis = make_genesis(scenario, Keys(0, "fast"))
     assert genesis.policies.travel_rule_threshold == 100_050
     assert (genesis.series[0].currency, genesis.series[0].denomination) == ("USDC", 5000)
@@ -196,6 +195,7 @@ def test_amounts_in_data_files_use_the_declared_decimals_of_their_token(tmp_path
     assert (auction.totals["target"], auction.rows[0].amount) == ("3.000", "2.500")
 
 
+# Old version: one case is the refusal of decimals under rules that lack them.
 @pytest.mark.parametrize(
     ("setting", "error"),
     [

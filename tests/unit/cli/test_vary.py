@@ -137,7 +137,7 @@ def test_vary_moves_columns_that_do_not_fit_to_a_further_table(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("width", [30, 50, 80])
+@pytest.mark.parametrize("width", sized([30, 80], [30, 50, 80]))
 def test_vary_table_shortens_labels_and_never_figures(width: int) -> None:
     row = measure(loader.load_text(SMALL), ())
     names = [f"a-long-name-{'x' * 40}-{n}-{'y' * 40}" for n in range(2)]
@@ -234,7 +234,7 @@ def test_vary_reports_an_expected_safety_violation_as_unsafe() -> None:
 
 
 def test_vary_reports_an_idle_run_as_not_judged() -> None:
-    idle = 'schema = 1\nname = "idle"\nduration = "1s"\nvalidators = 4\n'
+    idle = 'schema = 6\nname = "idle"\nduration = "1s"\nvalidators = 4\n'
     assert measure(loader.load_text(idle), ()).verdict == "not judged"
 
 

@@ -18,7 +18,7 @@ from scenarios.loader import load_text
 from tests.unit.cli.conftest import Chainsim
 
 EQUIVOCATION = """
-schema = 1
+schema = 6
 name = "lies"
 seed = 2
 duration = "10s"

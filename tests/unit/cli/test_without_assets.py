@@ -69,6 +69,7 @@ def test_scenario_has_assets_if_an_account_exists_or_can_be_opened(setting, expe
     assert any(check.kind == "money" for check in result.checks) == expected
 
 
+# Old version: one case is the refusal of a NOOP under rules that lack it.
 @pytest.mark.parametrize(
     ("setting", "message"),
     [

@@ -113,6 +113,7 @@ def test_run_folder_at_an_absolute_path_does_not_name_it(run):
     assert [path for path in files if bytes(Path(run).parent) in path.read_bytes()] == []
 
 
+# Old version: only schema 1 stores this warning; later schemas refuse the file.
 def test_stored_warning_names_a_data_file_without_its_absolute_path(tmp_path):
     (file := tmp_path / "days.csv").write_text("Date,State\n2021-12-23,Hesse\n2021-12-24,Berlin\n")
     [warning] = load_text(SMALL, overrides=["schema=1", f"genesis.calendar={file}"]).warnings

@@ -18,11 +18,13 @@ from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario
 
 TEXT = """
-schema = 1
+schema = 6
 name = "small"
 title = "The primary crashes for a while"
 seed = 3
 duration = "20s"
+ends_with_work = true
+calendar.day = "20s"
 validators = 4
 
 [consensus]
@@ -35,6 +37,7 @@ latency = { kind = "uniform", low = "5ms", high = "25ms" }
 
 [[workload]]
 kind = "transfers"
+arrivals = "even"
 rate = "10/s"
 start = "200ms"
 stop = "4s"
@@ -50,7 +53,7 @@ safety = "holds"
 """
 
 EVENING = """
-schema = 3
+schema = 6
 name = "evening"
 duration = 2027-03-01T23:59:00
 calendar = { start = 2027-03-01, day = "24h", hours = "09:00-17:00", extension = "3h" }
@@ -58,6 +61,7 @@ consensus.signatures = "fast"
 network.latency = { kind = "constant", value = "5ms" }
 validators = 4
 faults = [{ kind = "crash", node = "ash", at = 2027-03-01T16:00:00, for = "2h" }]
+expect.refusals = "report"  # The outage makes payments fail.
 
 [genesis]
 include = "none"
@@ -74,6 +78,7 @@ accounts = [
 
 [[workload]]
 kind = "days"
+start = "500ms"
 
 [[workload]]
 kind = "script"

@@ -183,7 +183,7 @@ def test_the_run_waits_while_the_user_reads_or_types(key: str) -> None:
 
 
 def test_a_replay_and_a_run_without_accounts_refuse_a_payment() -> None:
-    bare = 'schema = 2\nname = "bare"\nduration = "1s"\nvalidators = 4\n'
+    bare = 'schema = 6\nname = "bare"\nduration = "1s"\nvalidators = 4\n'
     bare += 'workload = [{ kind = "requests", rate = "5/s", start = "0s", stop = "1s" }]'
     assert "has no accounts" in command(App(live(load_text(bare)), None), PAY)
     replay = App(live(), None, replay=lambda _: Statement("", "good", ""))

@@ -25,10 +25,10 @@ from tests.unit.dashboard.support import (
 )
 
 FRIDAY: Final = """
-schema = 1
+schema = 6
 name = "friday"
 duration = "20m"
-calendar = { start = 2021-03-05, day = "24h" }
+calendar = { start = 2021-03-05, day = "24h", skip_closed_days = true }
 consensus.signatures = "fast"
 validators = [
   { id = "mof", role = "ministry" },
@@ -47,7 +47,7 @@ parties = [
 accounts = [
   { id = "mof/cash", owner = "mof", balance = ["1000000.00 PKR"] },
   { id = "bank/cash", owner = "bank" },
-  { id = "bank/bonds", owner = "bank", balance = ["100000000 BOND"] },
+  { id = "bank/bonds", owner = "bank", balance = ["1000000.00 PKR BOND"] },
 ]
 
 [[genesis.series]]

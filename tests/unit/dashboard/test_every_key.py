@@ -17,12 +17,12 @@ pytestmark = pytest.mark.slow
 
 NAMES = (*PROTOCOLS, "besu", "chainsim.examples.two_phase:TwoPhase")
 TEXT = """
-schema = 2
+schema = 6
 name = "keys"
 duration = "400ms"
 validators = 4
 consensus = {{ protocol = "{}", signatures = "fast" }}
-workload = [{{ kind = "requests", rate = "5/s", start = "0s", stop = "400ms" }}]
+workload = [{{ kind = "requests", rate = "5/s", arrivals = "even", start = "0s", stop = "400ms" }}]
 """
 AMNESIA = 'faults = [{ kind = "crash", node = "v0", mode = "amnesia", at = "100ms" }]'
 MAX_EXECUTIONS = 60

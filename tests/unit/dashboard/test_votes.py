@@ -157,13 +157,14 @@ def test_fork_shows_its_branches_and_disputed_balances_at_80_columns() -> None:
 
 def test_a_block_that_a_dead_leader_has_proposed_waits_for_votes_and_not_for_a_leader() -> None:
     text = """
-    schema = 4
+    schema = 6
     name = "one-block"
     duration = "12s"
+    calendar.day = "20s"
     validators = 4
     genesis.include = "cash"
     network.latency = { kind = "constant", value = "100ms" }
-    workload = [{ kind = "transfers", rate = "30/m", start = "2s", stop = "3s" }]
+    workload = [{ kind = "transfers", rate = "30/m", arrivals = "even", start = "2s", stop = "3s" }]
     faults = [{ kind = "crash", node = "v0", at = "2150ms" }]
     """
     app = App(live(load_text(text)), 1_000)

@@ -49,7 +49,7 @@ def test_only_two_signed_proposals_for_one_slot_convict() -> None:
 
 
 SEVEN = """
-schema = 1
+schema = 6
 name = "two-stories"
 duration = "30s"
 validators = 7

@@ -14,11 +14,13 @@ from scenarios.schema import Scenario
 from tests.unit.explore.support import shipped_base
 
 BUSY = """
-schema = 1
+schema = 6
 name = "busy"
 title = "CPUs that can hardly keep up"
 seed = {seed}
 duration = "30s"
+ends_with_work = true
+calendar.day = "20s"
 validators = {n}
 
 [consensus]
@@ -35,6 +37,7 @@ include = "cash"
 
 [[workload]]
 kind = "transfers"
+arrivals = "even"
 rate = "40/s"
 start = "1s"
 stop = "2s"

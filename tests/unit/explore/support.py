@@ -17,10 +17,12 @@ from scenarios.schema import Scenario
 NETWORK_KINDS = ("crash", "restart", "partition", "isolate", "link")
 
 QUICK = """
-schema = 1
+schema = 6
 name = "quick-base"
 seed = 1
 duration = "20s"
+ends_with_work = true
+calendar.day = "20s"
 validators = 4
 [consensus]
 block_max_txs = 2
@@ -37,6 +39,7 @@ latency = { kind = "uniform", low = "1ms", high = "15ms" }
 include = "cash"
 [[workload]]
 kind = "transfers"
+arrivals = "even"
 rate = "20/s"
 start = "10ms"
 stop = "260ms"

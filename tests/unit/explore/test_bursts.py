@@ -12,15 +12,15 @@ from scenarios.values.units import HOUR_US
 pytestmark = pytest.mark.slow
 
 DAYS = """
-schema = 2
+schema = 6
 name = "days"
 duration = "72h"
 validators = 4
 calendar = { start = 2026-01-05, day = "24h" }
 genesis = { include = "cash" }
 workload = [
-  { kind = "transfers", rate = "2/s", start = "9h", stop = "9h3s" },
-  { kind = "transfers", rate = "2/s", start = "33h", stop = "33h3s" },
+  { kind = "transfers", rate = "2/s", arrivals = "even", start = "9h", stop = "9h3s" },
+  { kind = "transfers", rate = "2/s", arrivals = "even", start = "33h", stop = "33h3s" },
 ]
 """
 MINUTE_US = HOUR_US // 60

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 
 DAY_US = 24 * HOUR_US
 MONTHS = """
-schema = 3
+schema = 6
 name = "months"
 duration = 2026-03-06T18:00:00
 validators = 4

@@ -11,6 +11,7 @@ from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
 from scenarios.support.rng import Stream
+from tests.cases import sized
 from tests.unit.explore.support import QUICK, shipped_base
 
 
@@ -29,6 +30,7 @@ CRASH = fault("crash", "v0")
 SILENT = 'behaviour="silent"'
 
 
+# Old version: under schema 1, the name of a base implied its table `explore`.
 @pytest.mark.parametrize("name", MODELS)
 def test_a_base_of_schema_1_without_an_explore_table_gets_the_shipped_one(name):
     base = load(name)
@@ -107,7 +109,7 @@ def test_faults_in_the_base_scenario_reduce_how_many_more_validators_may_fail(fa
 @pytest.mark.parametrize("strategy", ["random", "swarm", "byzzfuzz", "pct", "coverage"])
 def test_with_f_permanent_crashes_no_other_validator_turns_byzantine_or_leaves(strategy):
     base, last = base_with(7, CRASH, fault("crash", "v1")), None
-    for seed in range(25):
+    for seed in range(sized(8, 25)):
         scenario = drawn(base, strategy, FaultModel(), seed)
         if strategy == "coverage" and last:
             scenario = mutated(base, last, scenario, FaultModel(), Stream(seed, "test"))

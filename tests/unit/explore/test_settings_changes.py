@@ -72,6 +72,7 @@ def test_the_traffic_after_a_raised_limit_fills_a_block_that_the_old_limit_forbi
     assert {CHANGE + "block_max_txs", CHANGE + LIMIT_REACHED} <= set(outcome.coverage)
 
 
+# Old version: rules 11 can't change settings, so no change may be drawn.
 @pytest.mark.parametrize("setting", ["consensus.protocol=raft", "genesis.rules_version=11"])
 def test_no_change_is_drawn_for_a_chain_that_would_refuse_it(setting):
     assert not any(map(changes, scenarios(ALWAYS, setting, seeds=4)))

@@ -99,7 +99,7 @@ def test_fast_and_plain_paths_agree_when_a_clock_is_set_back(
 
 
 RELAYED = """
-schema = 2
+schema = 6
 name = "relayed"
 duration = "8s"
 validators = 4
@@ -107,7 +107,7 @@ consensus = { protocol = "besu", signatures = "fast", checkpoint_interval = 2, w
 cpu = { verify = "2ms", execute = "20us" }
 network = { loss = 0.05, duplicate = 0.1 }
 genesis = { include = "cash" }
-workload = [{ kind = "transfers", rate = "2/s", start = "1s", stop = "7s" }]
+workload = [{ kind = "transfers", rate = "2/s", arrivals = "even", start = "1s", stop = "7s" }]
 faults = [
   { kind = "crash", nodes = ["v1"], at = "1010ms", for = "3s" },
   { kind = "jump", nodes = ["v0"], at = "2030ms", by = "-40ms" },

@@ -31,7 +31,7 @@ def market(check):
     accounts = [{"id": f"{id_}/cash", "owner": id_, "balance": ["1000.00 EUR"]} for id_ in banks]
     steps = [payment("1s", "north", "hub"), payment("2s", "hub", "north")]
     document = {
-        "schema": 4,
+        "schema": 6,
         "name": "floor",
         "duration": "10s",
         "validators": 4,

@@ -23,7 +23,7 @@ pytestmark = pytest.mark.slow
 
 MINUTE_US = 60_000_000
 DAYS = """
-schema = 4
+schema = 6
 name = "days"
 duration = 2027-03-02T17:00:00
 calendar = { start = 2027-03-01, day = "24h", hours = "09:00-17:00" }
@@ -43,6 +43,7 @@ accounts = [{ id = "a/cash", owner = "a", balance = ["9.00 USD"] }, { id = "b/ca
 
 [[workload]]
 kind = "days"
+start = "500ms"  # No attack can begin before a step at time 0.
 
 [[workload]]
 kind = "log"

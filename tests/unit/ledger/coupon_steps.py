@@ -6,6 +6,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from nodes.ledger.values.records import Day
+from nodes.ledger.versions import LATEST_RULES
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.support import GENESIS, MILLION, PIB, RECORD_DAY, Desk, money
 
@@ -31,7 +32,7 @@ def declare(desk: Desk, number: int = 2) -> dict[str, str]:
     return dict(desk.ok("sbp", "COUPON_DECLARE", series="pib-51-3y", number=number).data)
 
 
-def on_record_day(version: int = 2) -> TracedDesk:
+def on_record_day(version: int = LATEST_RULES) -> TracedDesk:
     desk = TracedDesk(replace(GENESIS, rules_version=version, first_business_day=RECORD_DAY))
     desk.open_day(RECORD_DAY)
     desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(LOT))

@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from nodes.ledger.genesis import OpeningBalance, Policies
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import Account, Rules
+from nodes.ledger.versions import LATEST_RULES
 from tests.unit.ledger.samples import dvp_body
 from tests.unit.ledger.support import (
     BILL,
@@ -21,7 +22,9 @@ from tests.unit.ledger.support import (
 COUNTRIES = {"ann": "AE", "bob": "DE", "zed": "ZZ"}
 
 
-def desk_with(version: int = 10, policies: Policies = GENESIS.policies, **rules: Any) -> Desk:
+def desk_with(
+    version: int = LATEST_RULES, policies: Policies = GENESIS.policies, **rules: Any
+) -> Desk:
     new = [
         party(id_, "investor", custodian="exchange-a", country=it) for id_, it in COUNTRIES.items()
     ]

@@ -419,6 +419,7 @@ def test_report_of_a_newly_opened_auction_has_no_rows() -> None:
     assert report.settlement_date > AUCTION_DAY
 
 
+# Old version: from rules 3 on, small shares are rounded to denominations, not to zero.
 def test_noncompetitive_bids_get_nothing_if_all_shares_round_to_zero() -> None:
     """Two bids of PKR 100 million share 20: each share rounds to 0, and no yield has a weight."""
     desk = opened(replace(GENESIS, rules_version=2))

@@ -13,6 +13,7 @@ from nodes.ledger.genesis import OpeningBalance
 from nodes.ledger.store.kinds import decode_entry
 from nodes.ledger.store.state import key_bytes, value_bytes
 from nodes.ledger.values.records import Account, Balance
+from nodes.ledger.versions import LATEST_RULES
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.support import BILL, GENESIS, PIB, SETTLEMENT_DAY, Desk, money
 
@@ -134,7 +135,8 @@ def test_higher_haircut_frees_nothing_until_the_debt_is_covered(desk):
 
 
 @pytest.mark.parametrize(
-    ("version", "value", "debt"), [(13, 50, 1350), (13, 0, 900), (13, 120, 1800), (12, 50, 1800)]
+    ("version", "value", "debt"),
+    [(LATEST_RULES, 50, 1350), (LATEST_RULES, 0, 900), (LATEST_RULES, 120, 1800), (12, 50, 1800)],
 )
 def test_draw_first_secures_the_debt_that_a_revalued_pledge_leaves_uncovered(version, value, debt):
     desk = TracedDesk(replace(MARKET, rules_version=version))
@@ -213,6 +215,7 @@ def test_draw_settles_a_queued_payment(desk):
     assert position(desk) == (300, 900, 1000, 0)
 
 
+# Old version: rules without credit must refuse it.
 def test_credit_needs_rules_version_7():
     desk = Desk(replace(MARKET, rules_version=6))
     assert set_terms(desk, "A", 0) == draw(desk) == repay(desk) == "E_SCHEMA"

@@ -93,6 +93,7 @@ def test_auction_buyer_who_paid_accrued_interest_keeps_the_coupon_over_a_new_hol
     assert desk.violations() == {}
 
 
+# Old version: stored chains of rules 1 and 2 must keep this behaviour.
 def test_trade_due_on_a_record_date_that_becomes_a_holiday_keeps_the_coupon_under_rules_2():
     desk = TracedDesk(replace(GENESIS, rules_version=2, first_business_day=WEDNESDAY))
     desk.open_day(WEDNESDAY)

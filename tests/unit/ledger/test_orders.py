@@ -144,6 +144,7 @@ class TestBlanketFreeze:
         seize = PAY | {"order": "court 9", "amount": money(1_000 * MILLION)}
         desk.ok("pvara", "FORCED_TRANSFER", "sbp", **seize)
 
+    # Old version: stored chains of rules 12 must keep this behaviour.
     def test_lifting_a_blanket_freeze_keeps_amounts_before_version_13(self, what) -> None:
         desk = Desk(replace(GENESIS, rules_version=12))
         desk.ok("pvara", "FREEZE", **what, order="court 7")

@@ -305,6 +305,7 @@ def test_yield_of_an_impossible_price_or_date_raises() -> None:
             bonds.yield_of(series, series.maturity_date, Decimal(99))
 
 
+# Old version: rules 1 allow only the standard terms of each instrument.
 @pytest.mark.parametrize(
     ("series", "changes"),
     [

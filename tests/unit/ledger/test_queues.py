@@ -15,6 +15,7 @@ from nodes.ledger.settlement import matching, queue, queue_cycle
 from nodes.ledger.transactions import body_of
 from nodes.ledger.versions import RULES_V1
 from scenarios.support.rng import Stream
+from tests.cases import sized
 from tests.unit.ledger.queue_market import (
     BOND,
     FIRMS,
@@ -95,6 +96,7 @@ def test_urgent_payment_keeps_its_turn_after_a_snapshot(desk: Market) -> None:
     assert desk.cash() == [0, 60, 122]
 
 
+# Old version: rules without queues or urgent payments must refuse them.
 @pytest.mark.parametrize("urgent", [True, False])
 def test_rules_version_6_refuses_the_field_urgent(urgent: bool) -> None:
     desk = Market(replace(START, rules_version=6))
@@ -305,7 +307,7 @@ def random_walk(seed: int, steps: int = 120) -> Market:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(sized(1, 3)))
 def test_money_checks_agree_with_the_ledger_on_random_queues(seed: int) -> None:
     desk = random_walk(seed)
     assert {"PAYMENT_SETTLE", "PAYMENT_EXPIRE"} <= {it.type for it in desk.system_receipts}

@@ -69,6 +69,7 @@ def test_count_without_the_total_of_redemptions_is_malformed() -> None:
         body_of("VAULT_REPORT", {"series": "gold", "amount": 1})
 
 
+# Old version: stored chains of rules 10 must keep their receipts.
 def test_earlier_rules_know_no_report_and_keep_their_receipts_of_redemptions() -> None:
     desk = minted(Desk(replace(GENESIS, rules_version=10)))
     assert desk.send("vault", VaultReport(series="gold")).code == "E_SCHEMA"

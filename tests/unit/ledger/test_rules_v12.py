@@ -9,11 +9,13 @@ from msgspec.structs import replace
 
 from nodes.ledger.transactions import SeriesHalt, body_of
 from nodes.ledger.values import details
+from nodes.ledger.versions import LATEST_RULES
 from tests.unit.ledger.holders import desk_with, leg, propose, transfer
 from tests.unit.ledger.samples import dvp_body
 from tests.unit.ledger.support import AUCTION_DAY, GENESIS, MILLION, PIB, Desk, money
 from tests.unit.ledger.vault import attested, bar, mint, minted, redeem, report
 
+# Old version: the tests compare rules 11 with what version 12 changed.
 RULES_11 = replace(GENESIS, rules_version=11)
 
 
@@ -99,14 +101,14 @@ def test_refusal_states_a_balance_only_to_one_who_may_read_it(version, seller, i
 
 
 def test_validator_is_told_any_balance() -> None:
-    genesis = desk_with(12).ledger.genesis
+    genesis = desk_with().ledger.genesis
     first, *others = genesis.validators
     desk = Desk(replace(genesis, validators=(replace(first, id="dealer-1"), *others)))
     desk.open_day()
     assert shortfall(desk, "dealer-1").fields.amount == 900 * MILLION
 
 
-@pytest.mark.parametrize("version", [11, 12])
+@pytest.mark.parametrize("version", [11, LATEST_RULES])
 @pytest.mark.parametrize(
     ("rules", "template"),
     [
@@ -118,7 +120,7 @@ def test_validator_is_told_any_balance() -> None:
 def test_limit_gives_no_holding_of_the_buyer_away(version, rules, template) -> None:
     # The exchange keeps only one of Ann's two accounts.
     found = details.parse(transfer(desk_with(version, **rules), "exchange-a", "ann", 20).detail)
-    assert (found.template, found.is_private) == (template, version == 12)
+    assert (found.template, found.is_private) == (template, version >= 12)
 
 
 @pytest.mark.parametrize(
@@ -129,7 +131,7 @@ def test_limit_gives_no_holding_of_the_buyer_away(version, rules, template) -> N
     ],
 )
 def test_limit_on_a_seller_states_its_figure_only_to_that_seller(rules, template) -> None:
-    desk = desk_with(12, **rules)
+    desk = desk_with(**rules)
     for bank in ("dealer-1", "exchange-a"):
         assert transfer(desk, bank, "bob", 20).code == "OK"
     propose(desk, "t", "bob", "ann", 30)
@@ -140,7 +142,7 @@ def test_limit_on_a_seller_states_its_figure_only_to_that_seller(rules, template
 
 def test_order_beyond_a_balance_does_not_state_the_rest() -> None:
     moved = leg("ann", "bob", 901, "PKR")
-    refused = desk_with(12).do("pvara", "FORCED_TRANSFER", "sbp", order="court", **moved)
+    refused = desk_with().do("pvara", "FORCED_TRANSFER", "sbp", order="court", **moved)
     assert refused.detail == "ann/main has too little PKR"
 
 

@@ -13,6 +13,7 @@ from nodes.ledger.execution import Ledger
 from nodes.ledger.settlement.restraint import lifted_accounts
 from nodes.ledger.transactions import Approval, Approvals, KeyRotate, Noop, Transaction
 from nodes.ledger.values.records import DebtFix, FxFix, PriceFix
+from nodes.ledger.versions import LATEST_RULES
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.coupon_steps import COUPON, LOT, QUORUM, on_record_day, pay_coupon
 from tests.unit.ledger.samples import define_gold
@@ -42,7 +43,7 @@ def seize(desk: TracedDesk, amount: int, asset: str = PIB.id) -> None:
     desk.ok("pvara", "FORCED_TRANSFER", "sbp", order="court", **moved)
 
 
-def frozen_over_record_date(version: int = 13) -> TracedDesk:
+def frozen_over_record_date(version: int = LATEST_RULES) -> TracedDesk:
     """The order "court" has frozen all of the holder's bonds, and their coupon is due today."""
     desk = on_record_day(version)
     send(desk, "FREEZE", LOT)
@@ -56,7 +57,7 @@ def frozen_cash(desk: TracedDesk) -> int:
     return desk.ledger.balance(HOLDER, "PKR", "frozen")
 
 
-@pytest.mark.parametrize(("version", "left"), [(12, COUPON), (13, 0)])
+@pytest.mark.parametrize(("version", "left"), [(12, COUPON), (LATEST_RULES, 0)])
 @pytest.mark.parametrize("is_paid_first", [True, False])
 def test_releasing_a_holding_releases_its_coupon(version, left, is_paid_first) -> None:
     desk = frozen_over_record_date(version)
@@ -98,7 +99,7 @@ def test_cash_that_the_order_named_is_released_apart_from_coupons(releases, left
 
 
 def test_another_orders_share_of_the_coupon_stays_frozen() -> None:
-    desk = on_record_day(13)
+    desk = on_record_day()
     send(desk, "FREEZE", LOT // 2)
     send(desk, "FREEZE", LOT // 4, order="tax")
     desk.skip_to(COUPON_DAY)
@@ -169,10 +170,11 @@ def test_lifting_frees_a_coupon_that_was_frozen_under_earlier_rules() -> None:
 
 
 WEAK = bytes(32)
+# Old version: the tests compare rules 12 with what version 13 changed.
 RULES_12 = replace(GENESIS, rules_version=12)
 
 
-@pytest.mark.parametrize(("version", "code"), [(12, "OK"), (13, "E_KEY")])
+@pytest.mark.parametrize(("version", "code"), [(12, "OK"), (LATEST_RULES, "E_KEY")])
 @pytest.mark.parametrize(
     ("signers", "type_name", "fields"),
     [
@@ -208,7 +210,7 @@ def test_weak_key_of_earlier_rules_signs_nothing_until_it_is_replaced() -> None:
     assert (desk.send("sara", Noop()).code, desk.violations()) == ("OK", {})
 
 
-@pytest.mark.parametrize(("version", "code"), [(12, "OK"), (13, "E_KEY")])
+@pytest.mark.parametrize(("version", "code"), [(12, "OK"), (LATEST_RULES, "E_KEY")])
 def test_forged_approval_of_a_weak_key_is_invalid(version, code) -> None:
     identity = bytes([1]) + bytes(31)  # One signature is valid for every text under this key.
     desk = Desk(replace(with_party("sara", public_key=identity), rules_version=12))
@@ -235,7 +237,9 @@ def test_only_a_genesis_of_earlier_rules_may_have_weak_keys() -> None:
     assert replace(genesis, rules_version=12).problems() == []
 
 
-@pytest.mark.parametrize(("version", "code", "kept_e4"), [(12, "E_DUP", 10), (13, "OK", 20)])
+@pytest.mark.parametrize(
+    ("version", "code", "kept_e4"), [(12, "E_DUP", 10), (LATEST_RULES, "OK", 20)]
+)
 def test_a_later_fixing_replaces_the_days_first(version: int, code: str, kept_e4: int) -> None:
     desk = Desk(replace(GENESIS, rules_version=version))
     desk.open_day()
@@ -250,7 +254,7 @@ def test_a_later_fixing_replaces_the_days_first(version: int, code: str, kept_e4
     assert desk.ledger.get("fx") == FxFix(date=AUCTION_DAY, rate_e4=kept_e4)
 
 
-@pytest.mark.parametrize(("version", "code"), [(12, "E_SCHEMA"), (13, "OK")])
+@pytest.mark.parametrize(("version", "code"), [(12, "E_SCHEMA"), (LATEST_RULES, "OK")])
 def test_a_fixing_can_state_a_commoditys_dollar_price(version: int, code: str) -> None:
     desk = Desk(replace(GENESIS, rules_version=version))
     desk.open_day()
@@ -262,7 +266,12 @@ def test_a_fixing_can_state_a_commoditys_dollar_price(version: int, code: str) -
 
 @pytest.mark.parametrize(
     ("version", "series", "code"),
-    [(13, PIB.id, "OK"), (13, "gold", "E_TERMS"), (13, "x", "E_TERMS"), (12, PIB.id, "E_SCHEMA")],
+    [
+        (LATEST_RULES, PIB.id, "OK"),
+        (LATEST_RULES, "gold", "E_TERMS"),
+        (LATEST_RULES, "x", "E_TERMS"),
+        (12, PIB.id, "E_SCHEMA"),
+    ],
 )
 def test_a_fixing_can_state_the_yield_of_debt(version: int, series: str, code: str) -> None:
     desk = Desk(replace(GENESIS, rules_version=version))

@@ -15,6 +15,7 @@ from tests.unit.ledger.support import GENESIS, PIB, SETTLEMENT_DAY, Desk, money
 QUORUM = ("node-2", "node-3", "node-4")
 
 
+# Old version: the tests compare earlier rules with what version 4 changed.
 def test_ministry_opens_an_account_only_after_the_upgrade_and_only_for_itself() -> None:
     desk = Desk(replace(GENESIS, rules_version=3))
     refused = desk.do("mof", "ACCOUNT_OPEN", id="mof/levy", owner="mof")

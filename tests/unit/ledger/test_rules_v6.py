@@ -33,6 +33,7 @@ def bond(coupon_e4: int = 50_000, instrument="bond", **terms) -> SeriesDefine:
     )
 
 
+# Old version: the test upgrades a chain from rules 5.
 @pytest.mark.parametrize(
     ("name", "value"), list(zip(COUPON_TERMS, (False, "compound", MATURITY), strict=True))
 )

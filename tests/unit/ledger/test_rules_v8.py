@@ -12,9 +12,11 @@ from nodes.ledger.store.kinds import QUEUE_SHARE
 from nodes.ledger.store.state import State
 from nodes.ledger.transactions import body_of
 from nodes.ledger.values.codes import Refused
+from nodes.ledger.versions import LATEST_RULES
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.support import GENESIS, MILLION, PIB, key, money, with_party
 
+# Old version: the tests compare rules 7 with what version 8 changed.
 OLD = replace(GENESIS, rules_version=7)
 QUORUM = ("node-2", "node-3", "node-4")
 UNFUNDED = 10**6 * MILLION
@@ -49,7 +51,7 @@ def test_no_party_makes_a_claim_about_itself(genesis, code):
     assert desk.violations() == {}
 
 
-@pytest.mark.parametrize(("version", "code"), [(7, "OK"), (8, "E_ROLE")])
+@pytest.mark.parametrize(("version", "code"), [(7, "OK"), (LATEST_RULES, "E_ROLE")])
 def test_the_identity_of_a_supervisor_is_neither_revoked_nor_made_to_expire(version, code):
     desk = TracedDesk(replace(with_party("secp", verified=False), rules_version=version))
     claim = {"subject": "secp", "topic": "identity"}

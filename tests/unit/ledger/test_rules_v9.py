@@ -11,6 +11,7 @@ from nodes.ledger.transactions import SeriesDefine, Transaction, body_of
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, PIB, RECORD_DAY, key, money
 
+# Old version: the tests compare rules 8 with what version 9 changed.
 OLD = replace(GENESIS, rules_version=8)
 MONDAY, TUESDAY = date(2021, 8, 23), date(2021, 8, 24)
 """The two business days after ``COUPON_DAY``."""

@@ -25,6 +25,7 @@ from tests.unit.ledger.coupon_steps import (
 from tests.unit.ledger.samples import bid_body
 from tests.unit.ledger.support import COUPON_DAY, GENESIS, PIB, Desk, money
 
+# Old version: the tests compare rules 1 with what version 2 changed.
 OLD = replace(GENESIS, rules_version=1)
 
 
@@ -110,7 +111,7 @@ def test_coupon_reaches_the_last_buyer_of_a_chain_of_matched_trades_once():
 
 
 def test_seller_pays_a_claim_in_cash_if_its_own_coupon_is_frozen():
-    desk = on_record_day()
+    desk = on_record_day(12)  # Old version: from 13 on, lifting the order frees its coupon too.
     order = {"account": "dealer-1/main", "amount": money(LOT, PIB.id), "order": "o"}
     desk.ok("pvara", "FREEZE", **order)
     propose(desk, "dealer-1", "dealer-2")

@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from consensus.messages import Batch
 from consensus.settings import EpochSettings
 from nodes.ledger.values.next_epoch import NextEpoch
+from nodes.ledger.versions import LATEST_RULES
 from tests.unit.ledger.support import Desk, key
 from tests.unit.ledger.votes import QUICK, ask
 
@@ -52,6 +53,7 @@ def test_a_change_needs_a_quorum_and_no_other_pending_change():
     assert ask(desk, "remove", "node-5").code == "E_STATE"
 
 
+# Old version: rules without a change of settings must refuse it.
 def test_older_rules_know_no_change_of_settings():
     assert configure(Desk(replace(QUICK, rules_version=11)), block_max_txs=7).code == "E_SCHEMA"
 
@@ -76,7 +78,7 @@ def test_the_leader_stays_if_it_may_still_lead(first_list, new_list, proposer, t
     assert end_epoch(desk, proposer and f"node-{proposer}").leaders == nodes(turns)
 
 
-@pytest.mark.parametrize(("rules", "turns"), [(12, "4512"), (11, "1245")])
+@pytest.mark.parametrize(("rules", "turns"), [(LATEST_RULES, "4512"), (11, "1245")])
 def test_the_next_in_turn_follows_a_leader_that_is_removed(rules, turns):
     desk = Desk(replace(QUICK, rules_version=rules))
     ask(desk, "remove", "node-3")
@@ -84,7 +86,7 @@ def test_the_next_in_turn_follows_a_leader_that_is_removed(rules, turns):
     assert (committee.leaders, committee.ids) == (nodes(turns), nodes("1245"))
 
 
-@pytest.mark.parametrize(("rules", "code"), [(12, "OK"), (11, "E_QUORUM")])
+@pytest.mark.parametrize(("rules", "code"), [(LATEST_RULES, "OK"), (11, "E_QUORUM")])
 def test_two_validators_can_admit_a_third_but_not_remove_one(rules, code):
     desk = Desk(replace(QUICK, rules_version=rules, validators=QUICK.validators[:2]))
     assert ask(desk, "remove", "node-2", signed=2).code == "E_QUORUM"

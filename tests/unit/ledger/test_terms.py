@@ -177,6 +177,7 @@ def test_inconsistent_terms_are_refused(
     assert (receipt.code, receipt.detail.partition(":")[0]) == ("E_TERMS", field)
 
 
+# Old version: rules without custom terms must refuse them.
 def test_rules_version_1_refuses_custom_series_terms_and_denominations() -> None:
     desk = Desk(replace(GENESIS, rules_version=1))
     assert define(desk, {}, instrument="pib", coupon_e4=1).code == "E_SCHEMA"

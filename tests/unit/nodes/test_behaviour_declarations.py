@@ -28,7 +28,7 @@ RELEASED_MENU = """
 
 def scenario(fault: str) -> str:
     return f"""
-    schema = 4
+    schema = 6
     name = "declared"
     duration = "3s"
     validators = [
@@ -80,10 +80,15 @@ def test_the_dashboard_keeps_its_released_keys():
     assert [menu[key] for key in "abcdefghijklmnopqrstuvwxyz"] == RELEASED_MENU.split()
 
 
-def test_an_ignored_option_gets_a_warning_that_names_the_nearest_reader_first():
-    (warning,) = warnings_of('behaviour = "silent", receivers = ["v2"]')
-    assert warning.startswith("faults[0].receivers: silent ignores `receivers`")
-    assert "reads it: withhold, " in warning
+# Old version: schema 5 must only warn of the option, so that its files still load.
+def test_an_ignored_option_is_refused_with_the_nearest_reader_first():
+    text = scenario('node = "v3", behaviour = "silent", receivers = ["v2"]')
+    advice = r"faults\[0\].receivers: silent ignores `receivers`.*reads it: withhold, "
+    with pytest.raises(ScenarioErrors, match=advice):
+        load_text(text)
+    warnings: list = []
+    load_text(text, overrides=["schema=5"], report=warnings.append)
+    assert [bool(re.match(advice, warning)) for warning in warnings] == [True]
 
 
 @pytest.mark.parametrize(

@@ -15,6 +15,7 @@ from chainsim.trace.recorder import Recorder
 from tests.unit.processes.network import SCENARIO
 
 LOST = ("v1", "v2", "v3")
+# Old version: under rules 1, a party's folder must remember references, as the ledger can't.
 FIRST_RULES = SCENARIO.replace('include = "cash"', 'include = "cash", rules_version = 1')
 
 

@@ -18,7 +18,7 @@ from tests.unit.processes.operations import FIRST_RULES, broken, cash, judged
 pytestmark = pytest.mark.slow
 
 MARKET = """
-schema = 5
+schema = 6
 name = "market"
 duration = "5s"
 validators = 4
@@ -186,6 +186,7 @@ async def test_pay_reads_amounts_as_scenarios_do_and_submit_takes_cosigners(
     assert [signature.party for signature in block.batch.requests[0].cosignatures] == ["vault"]
 
 
+# Old version: only rules before 9 let a stranger take such a name.
 async def test_pay_reaches_a_new_account_only_by_its_full_id(
     tmp_path, nursery, autojump_clock, monkeypatch
 ) -> None:

@@ -44,6 +44,7 @@ def edit(path: str, old: str, new: str) -> None:
     Path(path).write_text(Path(path).read_text().replace(old, new))
 
 
+# Old version: the tests are about the rules that a new network gets from an older file.
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("lines", "version"),

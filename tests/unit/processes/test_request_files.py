@@ -71,6 +71,7 @@ async def test_an_edited_file_is_refused_before_sending(network, autojump_clock)
         ready(network, "sbp", path)
 
 
+# Old version: the request upgrades the rules.
 async def test_separately_signed_copies_of_a_request_file_combine_to_upgrade_the_rules(
     tmp_path, nursery, autojump_clock, monkeypatch
 ) -> None:

@@ -207,6 +207,7 @@ def test_a_deployment_keeps_its_weekend_in_the_steps_that_are_due(tmp_path) -> N
     assert [it.due.day for it in steps if it.type == "DAY_OPEN"] == [1, 2, 3, 4, 7]
 
 
+# Old version: the request needs an upgrade of the rules.
 @pytest.mark.slow
 def test_request_file_names_the_upgrade_only_as_a_condition(tmp_path) -> None:
     scenario = BOND.format(day=date(2027, 1, 1)).replace(

@@ -198,6 +198,7 @@ async def test_collect_says_that_a_repaired_split_has_ended_and_follows_the_last
     assert "No money was misplaced" in told(summary)
 
 
+# Old version: these networks are upgraded, or refuse what needs an upgrade.
 async def test_refusal_of_an_earlier_call_asks_for_a_new_reference_and_not_for_an_upgrade(
     tmp_path, nursery, autojump_clock, monkeypatch, submit
 ) -> None:

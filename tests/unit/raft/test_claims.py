@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 
 def led_by_r0() -> Cluster:
     # The scripts rely on the order of the election time-outs, which derive from the chain id.
-    c = cluster(n=3, protocol="raft", settings=["genesis.rules_version=3"])
+    c = cluster(n=3, protocol="raft")
     c.submit("a")
     c.run_for("300ms")
     return c

@@ -53,10 +53,10 @@ beside = "undisturbed"
 """``min_height`` fails, so that the report has a failure to show."""
 
 HOLIDAY = """
-schema = 1
+schema = 6
 name = "holiday"
 duration = "25h"
-calendar = { start = 2027-03-26, day = "24h" }
+calendar = { start = 2027-03-26, day = "24h", skip_closed_days = true }
 consensus.signatures = "fast"
 validators = [
   { id = "bsp", name = "Bangko <b>Sentral</b>", role = "central-bank", city = "karachi" },
@@ -78,6 +78,7 @@ accounts = [
 [[workload]]
 kind = "transfers"
 rate = "2/m"
+arrivals = "even"
 start = "24h10m"
 stop = "24h25m"
 

@@ -36,7 +36,7 @@ reference = "b#1"
 def with_refusal() -> Scenario:
     """A day with an outage and a late refused payment. A name and a reference contain HTML,
     and another reference is the id of an earlier transaction."""
-    return load_text(HOLIDAY + REFUSED, overrides=["genesis.rules_version=7"])
+    return load_text(HOLIDAY + REFUSED)
 
 
 @without_users_code()

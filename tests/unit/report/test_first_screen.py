@@ -26,10 +26,11 @@ from tests.unit.report.reader import Reader
 pytestmark = pytest.mark.slow
 
 NETWORK = """
-schema = 2
+schema = 6
 name = "kenya"
 title = "Power <b>fails</b>"
 duration = "20s"
+ends_with_work = true
 consensus = { signatures = "fast", request_timeout = "500ms", view_change_timeout = "500ms" }
 network.latency = { kind = "uniform", low = "2ms", high = "5ms" }
 validators = [
@@ -39,7 +40,11 @@ validators = [
   { id = "west", city = "kisumu" },
 ]
 """
-REQUESTS = 'workload = [{ kind = "requests", rate = "4/s", start = "500ms", stop = "3s" }]\n'
+REQUESTS = """
+calendar.day = "20s"  # With short days, times are given in seconds.
+workload = [{ kind = "requests", rate = "4/s", arrivals = "even", start = "500ms", stop = "3s" }]
+"""
+CLIENTS = ", ".join(f'{{ id = "c{number}", city = "mombasa" }}' for number in (1, 2, 3))
 MARKET = """
 calendar = { start = 2027-03-30, day = "8s", hours = "09:00-15:00" }
 faults = [{ kind = "crash", nodes = ["mof", "west"], at = "3200ms", until = "6s" }]
@@ -148,7 +153,8 @@ def cause(observed: Observed) -> str:
 def test_summary_compares_the_number_of_failed_validators_with_the_quorum(
     tmp_path: Path, fault: str, lane: str, words: str
 ) -> None:
-    text = cause(run(tmp_path, f"{REQUESTS}faults = [{{ {fault}, {BRIEFLY} }}]"))
+    faults = f"faults = [{{ {fault}, {BRIEFLY} }}]"
+    text = cause(run(tmp_path, REQUESTS + faults, f"genesis.parties=[{CLIENTS}]"))
     assert lane in text
     assert words in text
     assert ("no quorum" in text) == words.startswith(SHORT)

@@ -1,7 +1,7 @@
 """A market with one auction, which an outage can leave unsold."""
 
 AUCTION = """
-schema = 3
+schema = 6
 name = "unsold"
 duration = 2027-05-04T12:00:00
 validators = 4

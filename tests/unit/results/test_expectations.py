@@ -11,7 +11,7 @@ from scenarios.tables.expect_spec import Expect, ExpectMetric
 from tests.unit.checks.story import Act, Story, executed, judge
 from tests.unit.results.traces import final, measured, sent, wanted
 
-SCENARIO = loader.load_text('schema = 1\nname = "x"\nduration = "1s"\nvalidators = 4\n')
+SCENARIO = loader.load_text('schema = 6\nname = "x"\nduration = "1s"\nvalidators = 4\n')
 
 
 def facts(checks: tuple[CheckResult, ...] = (), **metrics: int) -> Facts:

@@ -220,12 +220,13 @@ def test_the_close_of_a_day_that_was_never_opened_is_no_resumption():
 def test_two_stops_tell_the_longest_apart_from_the_one_that_never_ends(first_stop, is_longest_over):
     crash = {"kind": "crash", "nodes": ["v2", "v3"]}
     tables = {
-        "schema": 4,
+        "schema": 6,
         "name": "two-stops",
         "duration": "40s",
+        "calendar": {"day": "20s"},  # With short days, times are given in seconds.
         "validators": 4,
         "consensus": {"signatures": "fast"},
-        "workload": [{"kind": "transfers", "rate": "1/s", "stop": "35s"}],
+        "workload": [{"kind": "transfers", "rate": "1/s", "stop": "35s", "arrivals": "even"}],
         "faults": [crash | {"at": "1s", "for": first_stop}, crash | {"at": "30s"}],
         "expect": {"liveness": "ignore"},
     }
@@ -242,7 +243,7 @@ def test_payment_whose_deadline_follows_the_last_block_is_told_with_that_deadlin
     row = {"time": "09:30", "from": "bank-a", "to": "bank-b", "deadline": "11:00"}
     row["amount"] = "9000000000000.00 PKR"
     tables = {
-        "schema": 4,
+        "schema": 6,
         "name": "unfunded",
         "duration": "24h",
         "validators": 4,

@@ -19,7 +19,7 @@ from tests.unit.cli.printed import full, told
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 MARKET = """
-schema = 3
+schema = 6
 name = "blame"
 duration = 2027-03-03T20:00:00
 calendar = { start = 2027-03-01, day = "24h", hours = "09:00-17:00" }
@@ -195,7 +195,7 @@ def test_an_interrupted_run_calls_nothing_failed_that_can_still_settle(minutes, 
 
 def test_a_new_validator_joins_when_the_change_takes_effect_and_not_when_it_is_proposed():
     text = """
-    schema = 3
+    schema = 6
     name = "vote"
     duration = "10m"
     validators = 4
@@ -209,7 +209,7 @@ def test_a_new_validator_joins_when_the_change_takes_effect_and_not_when_it_is_p
     summary = run(base=text, is_compared=False)
     (change,) = summary.highlights.reconfigurations
     assert change.at_us > 60_000_000
-    assert "joiner candidate proposed as a validator, at 30 s |" in told(summary)
+    assert "joiner candidate proposed as a validator, at 00:00:30 |" in told(summary)
     (row,) = rows(summary)
     assert row.when == summary.clock.time(change.at_us)
     assert row.details.startswith("joiner joined")

@@ -41,10 +41,11 @@ def test_a_shipped_story_gives_the_context_of_its_facts(shipped_run, name, wante
     assert unwanted not in story
 
 
-def test_a_late_coupon_names_its_payer():
-    scenario = load("explore-money", ["genesis.rules_version=4"])
+def test_unpaid_coupons_name_their_payer_and_a_late_one_claims_no_refusal():
+    scenario = load("explore-money", seed=3)
     story = told(summarise(scenario, build(scenario).run(), 0))
-    assert "(a coupon of SUKUK, due from mof)" in story
+    assert "coupons, due from mof)" in story
+    assert "late, with 800 ms counting as a day (a coupon of SUKUK)" in story
     assert "at first" not in story
 
 

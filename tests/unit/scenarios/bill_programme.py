@@ -1,6 +1,6 @@
 """A market with an issuance programme of bills."""
 
-TEXT = """schema = 3
+TEXT = """schema = 6
 name = "bills"
 duration = 2027-03-10T18:00:00
 validators = 4
@@ -21,7 +21,7 @@ id = "BILL"
 instrument = "bill"
 issue_date = 2027-02-02
 maturity_date = 2027-02-16
-denomination = "100000 BILL"
+denomination = "1000.00 USD"
 issuer_account = "treasury/cash"
 [[workload]]
 kind = "days"

@@ -4,12 +4,12 @@ import json
 
 from hypothesis import strategies as st
 
-from scenarios.loader import load_text
 from scenarios.schema import Scenario
+from tests.unit.scenarios.chosen_schema import load_text
 from tests.unit.scenarios.registers import AUCTION, MARKET
 
 LOG = '[[workload]]\nkind = "log"\n'
-CITIES = 'schema = 2\nname = "t"\nduration = "10s"\nvalidators = 4\ncities = ["Oslo", "Rome"]\n'
+CITIES = 'schema = 6\nname = "t"\nduration = "10s"\nvalidators = 4\ncities = ["Oslo", "Rome"]\n'
 CLEAN = {
     "balances": ("genesis.balances", MARKET,
                  "Holder,Custodian,Amount\nAsh Fund,bank-a,500\nElm Trust,bank-b,70.5"),

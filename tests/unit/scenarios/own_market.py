@@ -5,7 +5,7 @@ from scenarios.market.genesis import make_genesis
 from scenarios.support.keys import Keys
 
 MARKET = """
-schema = 3
+schema = 6
 name = "rollover"
 duration = 2027-02-02T18:00:00
 validators = 4

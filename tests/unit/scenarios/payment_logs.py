@@ -9,7 +9,7 @@ from scenarios.workload.log import Log, LogRow
 BANKS = ("north", "south", "east")
 BOND = "DE0001102580"
 SCENARIO = """
-schema = 2
+schema = 6
 name = "log"
 duration = "48s"
 validators = 4
@@ -46,7 +46,7 @@ kind = "log"
     ", ".join(
         f'{{ id = "{bank}/cash", owner = "{bank}", balance = ["1000000 EUR", "1000000 JPY", '
         f'"1000000 KWD"] }}, {{ id = "{bank}/bonds", owner = "{bank}", '
-        'balance = ["100000000 BUND"] }'
+        'balance = ["1000000.00 BUND"] }'
         for bank in BANKS
     ),
 )

@@ -17,7 +17,7 @@ from scenarios.workload.auction import Auction, log_of
 
 BOND, BILL, ISIN = "PIB-5Y-05MAR2024", "MTB-84D-05MAR2021", "US0378331005"
 MARKET = f"""
-schema = 2
+schema = 6
 name = "market"
 duration = "20s"
 validators = 4
@@ -47,12 +47,14 @@ settles = "7s"
 """
 
 
-def imported(folder: Path, field: str, text: str, mapping: str = "t.csv") -> tuple[Scenario, str]:
+def imported(
+    folder: Path, field: str, text: str, mapping: str = "t.csv", schema: int = 6
+) -> tuple[Scenario, str]:
     """The market with ``text`` as its balances or bids, and the summary of the file."""
     (folder / "t.csv").write_text(text, encoding="utf-8")
     source, path = (MARKET + AUCTION, "workload[1]") if field == "bids" else (MARKET, "genesis")
     read: list[FileSummary | str] = []
-    settings = [f"{path}.{field}={mapping}"]
+    settings = [f"{path}.{field}={mapping}", f"schema={schema}"]
     return load_text(source, overrides=settings, folder=folder, report=read.append), str(read[0])
 
 

@@ -4,7 +4,7 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from scenarios.loader import load_text
 
-BARE = 'schema = 2\nname = "t"\nduration = "10s"\nvalidators = 4\n'
+BARE = 'schema = 6\nname = "t"\nduration = "10s"\nvalidators = 4\n'
 
 SMALL = """
 name = "small"

@@ -84,6 +84,7 @@ def test_random_arrivals_change_the_times_but_not_the_number_or_the_senders(kind
     assert not set(times) & {it.at_us for it in even}
 
 
+# Old version: schema 5 must keep its even arrivals.
 def test_arrivals_are_random_unless_the_scenario_or_its_schema_says_otherwise() -> None:
     expected = [6 * SECOND_US + index * 60 * SECOND_US // 7 for index in range(28)]
     assert times_us(EVEN) == times_us("schema=5") == expected

@@ -37,7 +37,7 @@ def test_invalid_entry_in_cities_is_reported_once(cities: str, wrong: list[str])
 
 def test_an_unknown_city_names_the_remedy() -> None:
     with pytest.raises(ScenarioErrors, match=r"for other cities, set network\.latency"):
-        load_text('schema = 3\nname = "a"\nduration = "9s"\nvalidators = 4\ncities = ["amman"]')
+        load_text('schema = 6\nname = "a"\nduration = "9s"\nvalidators = 4\ncities = ["amman"]')
 
 
 def test_cities_of_a_matrix_match_in_any_letter_case() -> None:

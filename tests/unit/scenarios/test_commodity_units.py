@@ -27,9 +27,14 @@ def market(*tables: str) -> str:
 
 
 @pytest.mark.parametrize("word", ["tonne", "Tonnes", "t", "metric ton"])
-def test_a_stated_unit_reaches_the_ledger_and_brings_rules_version_9(word: str) -> None:
+def test_a_stated_unit_reaches_the_ledger(word: str) -> None:
     genesis = make_genesis(load_text(market(series("WHEAT", word))), Keys(0, "fast"))
-    assert (genesis.series[-1].unit, genesis.rules_version) == ("tonne", 9)
+    assert genesis.series[-1].unit == "tonne"
+
+
+def test_a_stated_unit_brings_rules_version_9_under_schema_5() -> None:
+    scenario = load_text(market(series("WHEAT", "t")), overrides=["schema=5"])
+    assert scenario.genesis.rules_version == 9
 
 
 def test_a_commodity_without_a_metal_is_named_by_its_id() -> None:
@@ -37,6 +42,7 @@ def test_a_commodity_without_a_metal_is_named_by_its_id() -> None:
     assert make_genesis(load_text(text), Keys(0, "fast")).series[-1].metal == "wheat"
 
 
+# Old version: rules 8 must refuse a unit, and schema 5 must choose later rules for one.
 @pytest.mark.parametrize(
     ("tables", "settings", "error"),
     [
@@ -89,7 +95,7 @@ def test_a_series_that_is_named_like_a_unit_still_counts_minor_units() -> None:
 def read(header: str, row: str, options: str = ""):
     """The row and the summary of a log, given from its column Security onwards."""
     content = f"Time,Seller,Buyer,Security,{header}\n10:00,north,south,{row}"
-    text = SCENARIO.replace("schema = 2", "schema = 4")
+    text = SCENARIO
     text += f"[workload.rows]\nfile = 'log.csv'\ntext = '''{content}'''\n{options}\n"
     reports = []
     scenario = load_text(text + series("WHEAT", "t") + series("OIL", "bbl"), report=reports.append)

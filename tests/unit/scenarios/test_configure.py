@@ -77,6 +77,7 @@ def test_only_a_timeout_that_was_never_stated_follows_the_interval(head, changes
         assert copy.consensus == scenario.consensus
 
 
+# Old version: rules 11 must refuse what they can't execute.
 @pytest.mark.parametrize(
     ("head", "change", "field", "words"),
     [

@@ -14,7 +14,7 @@ CREDIT = '{ kind = "intraday-credit", haircut = 20 }'
 def planned(type_, *business, duration="47h", settings=()):
     """The hour and the body of each step of bank ``a`` with this type."""
     workloads = ", ".join([CREDIT, *business])
-    plan = plan_of(scenario(workloads, duration=duration, settings=["schema=4", *settings]))
+    plan = plan_of(scenario(workloads, duration=duration, settings=settings))
     return [(s.at_us // HOUR, body_of(s)) for s in plan if (s.party, s.type) == ("a", type_)]
 
 
@@ -59,6 +59,7 @@ def test_excluded_bank_or_series_gets_no_credit(setting):
     assert planned("CREDIT_DRAW", settings=[f"workload[1].{setting}"]) == []
 
 
+# Old version: rules 12 have no market prices, so the plan differs under them.
 def test_before_rules_13_an_auctioned_bill_needs_a_stated_price():
     two_days = ["duration=44h", "genesis.rules_version=12"]
     [warning] = collateral_warnings(loader.load("bonds-as-collateral", overrides=two_days))

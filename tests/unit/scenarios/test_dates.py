@@ -201,6 +201,7 @@ def holdings(amount: str, *settings: str):
     return load_text(EASTER, "easter", [*places, *settings])
 
 
+# Old version: schema 4 must keep its notation of minor units.
 def test_face_value_in_major_units_loads_like_the_minor_units_of_schema_4() -> None:
     assert holdings(f"100000.00 PKR {BOND}", "schema=4") == holdings(f"10000000 {BOND}", "schema=4")
 

@@ -12,7 +12,7 @@ from scenarios.plan.submissions import submissions
 from scenarios.support.keys import Keys
 from tests.unit.scenarios.bare_market import bodies, plan
 
-TEXT = """schema = 3
+TEXT = """schema = 6
 name = "rates"
 duration = 2027-02-08T18:00:00
 validators = 4
@@ -50,6 +50,7 @@ def test_change_on_a_closed_day_applies_from_the_next_business_day():
     assert fixings(TEXT) == [(3, 50), (4, 50), (5, 50), (8, 60)]
 
 
+# Old version: schema 2 skips closed days, which must not move a fixing.
 @pytest.mark.parametrize("setting", ["calendar.day=24h", "calendar.day=10s", "schema=2"])
 def test_scripted_rate_replaces_the_daily_one_until_the_next_change(setting):
     assert fixings(TEXT + SCRIPT, setting) == [(3, 50), (4, 70), (5, 70), (8, 60)]

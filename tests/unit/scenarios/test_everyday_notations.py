@@ -142,6 +142,7 @@ def test_a_weight_that_is_unclear_or_of_no_metal_is_refused(amount):
         paid(amount)
 
 
+# Old version: a notation must mean the same under earlier schemas.
 @pytest.mark.parametrize(
     ("amount", "plain"),
     [

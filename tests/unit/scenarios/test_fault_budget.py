@@ -12,7 +12,7 @@ from scenarios.loader import ScenarioErrors, load_text
 from scenarios.loading.cross_field_rules.fault_budget import clocks_apart, hostile_count
 
 BASE = """
-schema = 1
+schema = 6
 name = "budget"
 duration = "10s"
 validators = {n}
@@ -159,7 +159,7 @@ def test_exceeded_fault_budget_is_a_cli_usage_error(command: str, tmp_path: Path
 
 
 CLOCKS = """
-schema = 1
+schema = 6
 name = "clocks"
 duration = "20s"
 validators = 4

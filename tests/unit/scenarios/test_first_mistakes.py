@@ -44,6 +44,7 @@ def test_byzantine_fault_without_a_behaviour_says_where_they_are_listed(line: st
         read_fault_line(line, load("sandbox"), 0)
 
 
+# Old version: schema 6 opens the days itself, so only earlier ones need the remedy.
 @pytest.mark.parametrize(
     ("opener", "is_warned"),
     [

@@ -133,7 +133,7 @@ identity = ["pvara", "bank-a"]
 def test_default_start_date_is_a_business_day_covered_by_the_calendar(
     lines: str, first: date
 ) -> None:
-    scenario = load_text(f'schema = 1\nname = "a"\nduration = "5s"\nvalidators = 4\n{lines}')
+    scenario = load_text(f'schema = 6\nname = "a"\nduration = "5s"\nvalidators = 4\n{lines}')
     genesis = make_genesis(scenario, Keys(1, "fast"))
     assert genesis.first_business_day == scenario.calendar.start == first
     assert genesis.knows(first)

@@ -20,7 +20,7 @@ from tests.unit.scenarios.bill_programme import TEXT
 
 KEYS = Keys(1, "fast")
 YEN = """
-schema = 1
+schema = 6
 name = "yen"
 duration = "10s"
 validators = 4
@@ -46,7 +46,7 @@ issuer_account = "mof/cash"
 coupon = 1.4
 """
 SUKUK = """
-schema = 1
+schema = 6
 name = "sukuk"
 duration = "10s"
 validators = 4

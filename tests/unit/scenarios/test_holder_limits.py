@@ -38,6 +38,7 @@ def loaded(rules="", *settings, top="", home="PK", ann="AE"):
     return load_text(text, overrides=settings, report=warnings.append), list(map(str, warnings))
 
 
+# Old version: schema 5 chooses its rules by the limits, and rules 9 refuse them.
 def test_schema_5_gets_rules_version_10_only_with_a_limit_even_one_of_zero():
     rules = ("", "approval = true", "max_investors = 0", "max_abroad = 0", "hold_days = 1")
     assert [rules_version(loaded(text, "schema=5")[0]) for text in rules] == [8, 8, 10, 10, 10]

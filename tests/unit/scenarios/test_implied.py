@@ -10,8 +10,8 @@ CUSTODY = "".join(f'{{ id = "{it}/b", owner = "{it}" }},' for it in ("alder", "b
 
 def test_added_purchases_do_not_redirect_the_income_of_a_saved_scenario():
     text = MARKET.replace("accounts = [", f"accounts = [{CUSTODY}")
-    quiet = load_text(text, overrides=["schema=3"])
-    buying = load_text(text + AUCTION, overrides=["schema=3", "workload[1].securities='b'"])
+    quiet = load_text(text)
+    buying = load_text(text + AUCTION, overrides=["workload[1].securities='b'"])
     saved = load_text(resolved_toml(with_workloads(quiet, buying.workload)))
     before, derived, after = (make_genesis(it, cheap_keys(it)) for it in (quiet, buying, saved))
     assert before == after != derived

@@ -9,7 +9,7 @@ from scenarios.plan.context import cheap_context
 from scenarios.schema import Scenario
 
 MARKET = """
-schema = 2
+schema = 6
 name = "domestic"
 duration = "40s"
 validators = 1
@@ -19,6 +19,7 @@ calendar = { start = 2027-03-30, day = "10s" }
 [genesis]
 include = "none"
 currencies = ["KES", "EUR", "USD"]
+policies.programme_cap = "2bn USD"  # Without a cap, an issue needs no exchange rate.
 parties = [
   { id = "issuer", role = "ministry" },
   { id = "agent", role = "central-bank" },
@@ -44,7 +45,7 @@ id = "GOLD"
 instrument = "commodity"
 metal = "gold"
 issue_date = 2027-03-30
-denomination = "1 GOLD"
+denomination = "0.001 GOLD"
 issuer_account = "issuer/cash"
 """
 DAYS = '{kind="days"}'
@@ -57,9 +58,9 @@ AUCTION = (
 """Settles on the third day, Thursday 1 April, as do the offers."""
 ORDERS = 'accounts=["east/cash"], start="12s", close="18s"'
 OFFER = f'{{kind="offer", series="BILL", amount="500.00 CURRENCY", price=98, {ORDERS}}}'
-SALE = f'{{kind="offer", series="GOLD", amount="1 GOLD", price=1000, {ORDERS}}}'
+SALE = f'{{kind="offer", series="GOLD", amount="0.001 GOLD", price=1000, {ORDERS}}}'
 PRICES = '{kind="commodity", series="GOLD", price=1000}'
-MINTS = '{kind="commodity", series="GOLD", price=1000, account="east/bonds", mint=1}'
+MINTS = '{kind="commodity", series="GOLD", price=1000, account="east/bonds", mint="0.001 GOLD"}'
 
 
 def script(*steps: str) -> str:
@@ -72,11 +73,11 @@ def fixing(at: str, date: str) -> str:
 
 MINT = (
     'at="25s", from="issuer", cosigners=["agent"], tx="COMMODITY_MINT", '
-    'body={series="GOLD", account="east/bonds", amount=1}'
+    'body={series="GOLD", account="east/bonds", amount="0.001 GOLD"}'
 )
 ATTEST = (
     'at="23s", from="vault", tx="VAULT_ATTEST", '
-    'body={series="GOLD", bars=[{serial="1", fine_units=9}]}'
+    'body={series="GOLD", bars=[{serial="1", fine_units="0.009 GOLD"}]}'
 )
 CANCEL = 'at="19s", from="agent", tx="OFFER_CLOSE", body={offer="offer-1", cancel=true}'
 CASES = {
@@ -124,7 +125,7 @@ def test_the_warning_names_the_issue_the_reason_and_the_remedy() -> None:
     read: list[object] = []
     text, workload = (it.replace("CURRENCY", "KES") for it in (MARKET, f"[{DAYS}, {AUCTION}]"))
     load_text(text, overrides=[f"workload={workload}"], report=read.append)
-    (warning,) = (it for it in read if "counts minor units" not in str(it))
+    (warning,) = read
     assert warning == (
         "workload[1] issues BILL on 2027-04-01, but no rate of KES per USD is fixed between "
         "2027-03-31 and that step. The ledger needs it to count the issue against the programme "

@@ -14,7 +14,7 @@ from tests.unit.scenarios.small_scenarios import SMALL, short_run
 # A file that uses every table.
 # ruff: noqa: E501
 EXAMPLE = """
-schema = 1
+schema = 6
 name = "coupon-day-partition"            # [a-z0-9-]+
 title = "Coupon day while Karachi is cut off"
 description = "…"

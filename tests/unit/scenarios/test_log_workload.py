@@ -123,8 +123,10 @@ def test_clean_price_gets_accrued_interest_and_waits_for_its_settlement_date(
     )
     with pytest.raises(ScenarioErrors, match=r'units = { price = "clean per 100" }'):
         loaded(tmp_path, content, more=DAYS)
+    # Old version: schema 6 opens the business days itself, so only earlier ones need the remedy.
+    without_days = SCENARIO + 'rows = { file = "log.csv", units.price = "clean" }'
     with pytest.raises(ScenarioErrors, match='add a workload of kind = "days"'):
-        loaded(tmp_path, content, 'units = { price = "clean" }')
+        load_text(without_days, overrides=["schema=5"], folder=tmp_path)
     lines, balance = replayed(loaded(tmp_path, content, 'units = { price = "clean" }', DAYS))
     assert lines["T1"].amount == 9_912_346 + 88_000, "88 days at 0.01 per 100"
     assert balance("north/bonds", "BUND", "free") == 110_000_000

@@ -29,7 +29,7 @@ ALWAYS_REFUSED = {"VALIDATOR_UPDATE", "SETTINGS_UPDATE", "EVIDENCE"}
 
 def own(genesis: str, fields: str = "", more: str = "") -> Scenario:
     return load_text(f"""
-        schema = 1
+        schema = 6
         name = "own"
         duration = "60s"
         validators = 4
@@ -87,7 +87,7 @@ def test_each_market_feature_executes_the_transaction_types_that_it_declares(nam
 @pytest.mark.slow
 def test_near_misses_setting_raises_the_share_of_refused_transactions():
     def refused_percent(near_misses: str) -> int:
-        scenario = money(f"workload[0].near_misses={near_misses}", "genesis.rules_version=4")
+        scenario = money(f"workload[0].near_misses={near_misses}")
         codes = Counter(r.code for s in range(8) for r in receipts_of(replace(scenario, seed=s)))
         return 100 - 100 * codes["OK"] // codes.total()
 
@@ -146,7 +146,7 @@ def test_every_generated_step_is_read_back_from_a_script_unchanged(genesis: str 
 
 @pytest.mark.slow
 def test_generated_limits_that_are_set_lifted_or_invalid_round_trip_through_toml():
-    limits = ("genesis.rules_version=10", 'workload[0].features=["limits"]')
+    limits = ('workload[0].features=["limits"]',)
     base = money(*limits, "workload[0].near_misses=1")
     assert planned(load_text(resolved_toml(spelt_out(base)))) == planned(base)
 

@@ -54,6 +54,7 @@ def test_a_maturing_bill_funds_the_next_after_tax_and_needs_no_rate():
     assert reported() == ""
 
 
+# Old version: schema 2 and rules 4 must keep their defaults.
 @pytest.mark.slow
 def test_schema_2_pays_into_the_securities_account_and_says_so():
     with pytest.warns(UserWarning, match="go to east/bonds, but its owner pays from east/cash"):

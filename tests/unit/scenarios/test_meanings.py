@@ -16,6 +16,7 @@ def meant(document):
     return {name for name in FLAGS if getattr(Meanings.of(document), name)}
 
 
+# Old version: each released schema must keep its flags.
 def test_released_schemas_keep_their_meanings():
     assert meant({"schema": 1}) == set()
     assert meant({"schema": 2}) == {"strict_files"}

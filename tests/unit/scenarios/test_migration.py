@@ -42,6 +42,7 @@ parties = [
 ]
 """
 CITY_FAULT = 'faults = ["crash node=city:islamabad at=1s for=1s"]\n'
+# Old version: the migration of earlier schemas is the subject of this file.
 PAIRED = """
 [genesis]
 rules_version = 5

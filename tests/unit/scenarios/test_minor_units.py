@@ -14,6 +14,7 @@ from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from tests.unit.scenarios.bare_market import bodies
 
+# Old version: the notation of release 0.2.0 is the subject of this file.
 TEXT = """
 schema = 1
 name = "fx"

@@ -4,6 +4,7 @@ import pytest
 
 from chainsim.runs.build import build
 from nodes.ledger.transactions import decode
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text
 from scenarios.market.genesis import make_genesis
@@ -11,7 +12,7 @@ from scenarios.plan.submissions import submissions
 from scenarios.support.keys import Keys
 
 HEAD = """
-schema = 1
+schema = 6
 name = "placements"
 duration = "45s"
 validators = 1
@@ -36,7 +37,7 @@ UNIT = 'denomination="100.00 USD", issuer_account="mof/cash"'
 BILL = f'instrument="bill", issue_date=2026-03-03, maturity_date=2026-03-05, {UNIT}'
 BOND = f'instrument="bond", coupon=6, issue_date=2025-09-04, maturity_date=2028-03-04, {UNIT}'
 GOLD = 'instrument="commodity", metal="gold", currency="USD", issue_date=2026-03-02, '
-GOLD += 'denomination="1 N", issuer_account="mof/cash"'
+GOLD += 'denomination="0.001 N", issuer_account="mof/cash"'
 OFFER = 'kind="offer", series="N", accounts=["ann/a", "bank/cash"], start="3s", close="8s"'
 SALE = f'{OFFER}, amount="2000.00 USD"'
 AUCTION = 'kind="auction", id="a", series="N", target="1000.00 USD", opens="2s", first_bid="3s", '
@@ -48,7 +49,7 @@ def define(terms: str, at: str = "1s", more: str = "") -> str:
     return f'kind="script", steps=[{{{step}{more}}}]'
 
 
-def scenario(*workloads: str, version: int = 3, **balances: str):
+def scenario(*workloads: str, version: int = LATEST_RULES, **balances: str):
     tables = ", ".join(f"{{{it}}}" for it in ('kind="days"', *workloads))
     rows = (f'{{account="{k.replace("_", "/")}", amount="{v}"}}' for k, v in balances.items())
     expect = f'[expect]\nrefusals="named"\nobligations="on-time"\nbalance=[{", ".join(rows)}]'
@@ -66,7 +67,7 @@ def bodies(loaded, *types: str) -> list:
     return [decode(it.operation).body for it in plan if it.type in types]
 
 
-def errors(*workloads: str, version: int = 3) -> list[str]:
+def errors(*workloads: str, version: int = LATEST_RULES) -> list[str]:
     with pytest.raises(ScenarioErrors) as refused:
         scenario(*workloads, version=version)
     return [f"{it.path.rpartition('.')[2]}: {it.message}" for it in refused.value.errors]
@@ -97,10 +98,10 @@ def test_defined_bill_is_auctioned_for_settlement_two_days_later() -> None:
 @pytest.mark.slow
 def test_metal_is_sold_and_bought_back_at_prices_per_ounce() -> None:
     vault = 'kind="commodity", series="N", price=4000'
-    sale = f'{OFFER}, amount="2000 N", price=4000.5, minimum="500 N"'
+    sale = f'{OFFER}, amount="2.000 N", price=4000.5, minimum="0.500 N"'
     back = OFFER.replace('"3s"', '"14s"').replace('"8s"', '"18s"')
-    back += ', buyback=true, amount="400 N", price=4100, min_order="200 N"'
-    held = {"ann_a": "3819.75 USD", "bank_cash": "300 N"}  # 5,000 - 2,000.25 + 820
+    back += ', buyback=true, amount="0.400 N", price=4100, min_order="0.200 N"'
+    held = {"ann_a": "3819.75 USD", "bank_cash": "0.300 N"}  # 5,000 - 2,000.25 + 820
     assert not unmet(scenario(define(GOLD, "0.2s"), vault, sale, back, **held))
 
 
@@ -157,17 +158,21 @@ def test_generated_subscriptions_have_sizes_that_the_offer_accepts(
             f'{SALE}, minimum="200 USD", min_order="100 USD"',
             "min_order: the limits allow no",
         ),
-        (define(GOLD), f'{OFFER}, amount="9 N"', "price: expected a price above zero, per fine"),
-        (define(GOLD), f"{SALE}, price=100", "amount: expected an amount in N"),
         (
             define(GOLD),
-            'kind="commodity", series="N", price=1, mint=1',
+            f'{OFFER}, amount="0.009 N"',
+            "price: N has no price at `start`",
+        ),
+        (define(GOLD), f"{SALE}, price=100", "amount: expected an amount in N"),
+        (
+            define(GOLD, "0.2s"),
+            'kind="commodity", series="N", price=1, mint="0.001 N"',
             "account: an account is required",
         ),
         (
             define(BILL),
             f'{AUCTION}, settlement_days=2, settles="12s"',
-            "settles: expected a time later than 20500ms (2026-03-04 00:00), when day T+2 opens",
+            "settles: expected a time later than 20s (2026-03-04 00:00), when day T+2 opens",
         ),
     ],
 )
@@ -176,13 +181,14 @@ def test_wrong_placement_is_refused_at_its_field(script: str, workload: str, err
     assert found.startswith(error)
 
 
+# Old version: rules 2 must refuse the fields that they lack.
 @pytest.mark.parametrize(
     ("terms", "workload", "field"),
     [
         (BILL, f'{SALE}, minimum="200 USD"', "minimum"),
         (BILL, f'{SALE}, increment="200 USD"', "increment"),
         (BILL, f'{AUCTION}, settlement_days=0, settles="7s"', "settlement_days"),
-        (GOLD, f'{OFFER}, amount="9 N", price=4000', "series"),
+        (GOLD, f'{OFFER}, amount="0.009 N", price=4000', "series"),
     ],
 )
 def test_field_of_rules_version_3_is_refused_under_version_2(

@@ -24,7 +24,8 @@ def schedule(*settings, text=TEXT):
     ]
 
 
-@pytest.mark.parametrize("setting", ["schema=3", "schema=2", "calendar.day=10s"])
+# Old version: schema 2 skips closed days, which must not move an auction.
+@pytest.mark.parametrize("setting", ["schema=6", "schema=2", "calendar.day=10s"])
 def test_holidays_advance_an_auction_and_postpone_an_issue_with_the_maturing_bill(setting):
     assert schedule(setting, "genesis.calendar=[2027-02-08, 2027-02-23]") == [
         "BILL 02-01 11:00 02-02 13:00 02-02 02-16",

@@ -19,7 +19,7 @@ TRADES = 'kind = "dvp"\nseries = "PIB-5Y-05MAR2024"\nbetween = ["bank-a", "bank-
 
 def scenario(workload: str) -> Scenario:
     return load_text(f"""
-        schema = 1
+        schema = 6
         name = "own"
         duration = "20s"
         validators = 4
@@ -41,7 +41,9 @@ def test_unfunded_transfers_are_refused_unless_they_are_queued() -> None:
 
 
 def test_deadline_of_a_queued_transfer_counts_from_its_sending() -> None:
-    first, *_ = receipts_of(scenario(TRANSFERS + 'queue = true\ndeadline = "2s"'))
+    first, *_ = receipts_of(
+        scenario(TRANSFERS + 'arrivals = "even"\nqueue = true\ndeadline = "2s"')
+    )
     assert dict(first.data)["deadline_us"] == "3000000"
     with pytest.raises(ScenarioErrors, match="set queue = true"):
         scenario(TRANSFERS + 'deadline = "2s"')

@@ -46,6 +46,7 @@ def accounts(scenario):
     return {account.id for account in genesis_of(scenario).accounts}
 
 
+# Old version: the tests compare schema 5 with what schema 6 changed.
 @pytest.mark.parametrize(
     ("line", "older_day"), [("", DAY), (REQUESTS, 20 * SECOND), (HOURS, 20 * SECOND)]
 )
@@ -74,13 +75,13 @@ def test_an_error_does_not_make_the_loader_try_short_days():
     ],
 )
 def test_a_saved_file_reloads_equal(write, lines):
-    scenario = market(*lines, "genesis.rules_version = 8")
+    scenario = market(*lines, f"genesis.rules_version = {LATEST_RULES}")  # as a brief copy has it
     assert load_text(write(scenario)) == scenario
 
 
 @pytest.mark.parametrize("write", [brief_toml, resolved_toml])
 def test_a_generated_holder_without_an_account_reloads_without_one(write):
-    scenario = market("genesis.rules_version = 8")
+    scenario = market(f"genesis.rules_version = {LATEST_RULES}")
     parties = (*scenario.genesis.parties, PartySpec(id="applicant", role="exchange"))
     scenario = replace(scenario, genesis=replace(scenario.genesis, parties=parties))
     assert load_text(write(scenario)) == scenario

@@ -6,6 +6,7 @@ import pytest
 
 import chainsim
 from chainsim.testing import WrongUse, cluster
+from nodes.ledger.versions import LATEST_RULES
 from tests.simulation.steps.vault_market import with_vault
 
 DAY = date(2027, 3, 3)
@@ -21,7 +22,7 @@ def market(version: int, type_name: str, body: dict, *others: dict, **fields) ->
     return document
 
 
-@pytest.mark.parametrize("version", [9, 12])
+@pytest.mark.parametrize("version", [9, LATEST_RULES])
 @pytest.mark.parametrize(
     ("type_name", "body", "error"),
     [

@@ -157,7 +157,7 @@ def test_all_released_scenario_names_are_still_shipped() -> None:
 
 
 BASE = """
-schema = 1
+schema = 6
 name = "vacuous"
 duration = "30s"
 validators = 4

@@ -100,6 +100,7 @@ def test_doubtful_name_is_refused_with_the_line_that_confirms_it(right, slip, pa
     assert warnings_of(confirming_line(error) + text) == []
 
 
+# Old version: files of schema 5 must still load with a slip.
 @pytest.mark.parametrize(("right", "slip"), [row[:2] for row in (*SLIPS, *NAME_SLIPS)])
 def test_slip_loads_under_an_older_schema_and_from_the_files_that_chainsim_saves(right, slip):
     text = MARKET.replace(right, slip)

@@ -189,6 +189,7 @@ def test_a_variant_changes_the_steps_and_parties_of_the_smallest_file(tmp_path: 
     assert (scenario.duration, scenario.genesis.currencies) == (120 * SECOND, ("EUR",))
 
 
+# Old version: one case is the refusal of a short form under a schema that lacks it.
 @pytest.mark.parametrize(
     ("text", "path", "words"),
     [

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 from chainsim.processes.deployed.folder import Unusable
 from chainsim.processes.deployed.submit import operation_of
 from nodes.ledger.transactions import Transaction
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text
 from scenarios.workload.bodies import stated_units, write_body
@@ -15,7 +16,7 @@ from tests.unit.ledger.support import money, with_policies
 from tests.unit.scenarios.bare_market import receipts_of
 
 HEAD = """
-schema = 1
+schema = 6
 name = "own"
 duration = "10s"
 validators = 4
@@ -34,13 +35,14 @@ steps = [
 AMOUNTS = ("amount", "target", "denomination", "fine_units")
 
 
+# Old version: rules 1 have another code for a wrong currency.
 @pytest.mark.parametrize(
     ("version", "amount", "code"),
     [
-        (2, "2000000.00 PKR", "OK"),
-        (2, "200000000 PIB-5Y-05MAR2024", "OK"),
-        (2, "2000000.00 USD", "E_CURRENCY"),
-        (2, "200000000 OTHER", "E_CURRENCY"),
+        (LATEST_RULES, "2000000.00 PKR", "OK"),
+        (LATEST_RULES, "2000000.00 PIB-5Y-05MAR2024", "OK"),
+        (LATEST_RULES, "2000000.00 USD", "E_CURRENCY"),
+        (LATEST_RULES, "200000000 OTHER", "E_CURRENCY"),
         (1, "2000000.00 PKR", "OK"),
         (1, "2000000.00 USD", "E_SCHEMA"),
     ],

@@ -34,7 +34,7 @@ def test_request_numbers_count_from_1_for_each_client() -> None:
 
 
 TEXT = """
-schema = 1
+schema = 6
 name = "revocations"
 duration = "20s"
 validators = 4

@@ -11,7 +11,7 @@ from scenarios.faults.windows import Window, active_windows
 from scenarios.loader import load_text
 
 S = 1_000_000
-BASE = 'schema = 1\nname = "t"\nduration = "60s"\nvalidators = 4\n'
+BASE = 'schema = 6\nname = "t"\nduration = "60s"\nvalidators = 4\n'
 
 
 def fault(text: str) -> list[Window]:

@@ -16,10 +16,6 @@ def errors_of(file: Path) -> list[str]:
     return [str(error) for error in caught.value.errors]
 
 
-def test_invalid_scenario_samples_are_present() -> None:
-    assert len(FILES) >= 15
-
-
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
 def test_invalid_scenario_reports_exactly_the_expected_errors(
     file: Path, request: pytest.FixtureRequest

@@ -15,7 +15,7 @@ from tests.mutants.published import BUGS
 from tests.mutants.published_bugs import planted
 
 CLUSTER = """
-schema = 2
+schema = 6
 name = "staged"
 duration = "30s"
 validators = [{ id = "n1" }, { id = "n2" }, { id = "n3" }, { id = "n4" }]

@@ -154,7 +154,7 @@ def test_cpu_lookahead_and_tracing_do_not_change_the_digest_under_tcp_loss() -> 
 
 
 WAN = """
-schema = 1
+schema = 6
 name = "wan"
 duration = "4s"
 validators = 4

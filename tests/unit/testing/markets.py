@@ -5,13 +5,14 @@ from chainsim.testing import Cluster
 from scenarios.loader import load_text, resolved_toml
 
 BUSY = """
-schema = 5
+schema = 6
 name = "busy"
 validators = 4
 duration = "70s"
+ends_with_work = true
 consensus.signatures = "fast"
 calendar = { start = 2027-03-01, day = "20s" }
-workload = [{ kind = "days" }, { kind = "coupons" }]
+workload = [{ kind = "days", start = "500ms" }, { kind = "coupons", start = "500ms" }]
 faults = [{ kind = "partition", groups = [["v0", "v1"], ["v2", "v3"]], at = "29s", for = "5s" }]
 steps = [
   { at = "2s", issue = "1000.00 USD BOND", to = "alice" },

@@ -289,7 +289,7 @@ def test_cluster_fixture_uses_the_seed_of_the_marker(cluster, chainsim_seed: int
     assert cluster(n=4).scenario.seed == chainsim_seed
 
 
-OWN_SEED = 'schema = 2\nname = "own-seed"\nseed = 77\nduration = "1s"\nvalidators = 4\n'
+OWN_SEED = 'schema = 6\nname = "own-seed"\nseed = 77\nduration = "1s"\nvalidators = 4\n'
 
 
 def test_scenario_keeps_its_seed_unless_the_test_gives_one(cluster) -> None:  # type: ignore[no-untyped-def]

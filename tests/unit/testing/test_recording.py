@@ -45,7 +45,7 @@ def test_every_transaction_type_round_trips_through_a_scenario_file(
 def test_fixed_point_fields_are_recorded_as_decimals() -> None:
     _, body, _ = fix_fx(Desk())
     line = step(1, "sbp", Transaction(body))
-    assert isinstance(line.body["rate_e4"], Decimal)
+    assert (type(line.body["rate_e4"]), line.body["rate_e4"]) == (Decimal, 157)
 
 
 def test_each_cluster_operation_takes_one_microsecond() -> None:

@@ -4,10 +4,11 @@ import datetime
 import tomllib
 
 MARKET = """
-schema = 5
+schema = 6
 name = "market"
 duration = "30s"
-calendar.start = 2027-03-01
+ends_with_work = true
+calendar = { start = 2027-03-01, day = "20s" }
 validators = 4
 consensus.signatures = "fast"
 

@@ -211,13 +211,14 @@ def test_a_logged_payment_that_stays_queued_is_the_slowest_and_keeps_its_referen
         "P-2,2021-03-01 10:00:00,dealer-c,dealer-d,1,PKR\n"
     )
     (file := tmp_path / "log.toml").write_text(
-        'schema = 4\nname = "log"\nduration = "12h"\nvalidators = 4\ngenesis.include = "cash"\n'
+        'schema = 6\nname = "log"\nduration = "12h"\nvalidators = 4\ngenesis.include = "cash"\n'
         'calendar = { start = 2021-03-01, day = "24h" }\n'
         f'workload = [{{ kind = "log", rows = "{log.name}", queue = true }}]\n'
     )
     chain = chainsim.run(file).chain
     slowest = chain.find("slowest").transactions[0]
-    assert (slowest.outcome, round(slowest.queued_us / 60e6)) == ("waiting", 60)
+    # It waits from 09:00 until the run ends at 12:00.
+    assert (slowest.outcome, round(slowest.queued_us / 60e6)) == ("waiting", 180)
     assert chain.transaction(slowest.id).references[0] == "FT/21 003"
 
 
@@ -225,7 +226,7 @@ def test_a_logged_payment_that_stays_queued_is_the_slowest_and_keeps_its_referen
 def test_a_life_does_not_say_that_a_validator_asked_for_a_view_while_it_was_down(tmp_path):
     crash = {"kind": "crash", "nodes": ["v2", "v3"], "at": "1s", "for": "9s"}
     payment = {"at": "2s", "pay": "1 PKR", "from": "bank-a", "to": "bank-b"}
-    scenario = {"schema": 5, "name": "halt", "validators": 4, "duration": "15s"}
+    scenario = {"schema": 6, "name": "halt", "validators": 4, "duration": "15s"}
     scenario |= {"genesis": {"include": "market"}, "faults": [crash], "steps": [payment]}
     chain = chainsim.run(scenario, settings=FAST, out=tmp_path).chain
     asked = [event for event in chain.transaction("bank-a#1").life if "asked for" in event.text]

@@ -25,6 +25,7 @@ from chainsim.report.wording.summary.overview import overview_of
 from chainsim.support.text.holder_limits import excess
 from chainsim.testing import Cluster
 from nodes.ledger.store import kinds
+from nodes.ledger.versions import LATEST_RULES
 from tests.cases import sized
 from tests.properties.limited_markets import limited_market
 from tests.unit.chain.browse.market import day, sent
@@ -43,7 +44,8 @@ consensus.signatures = "fast"
 
 [genesis]
 include = "none"
-rules_version = 11 # the last under which every refusal says how much would have fitted
+# Old version: the last under which every refusal says how much would have fitted.
+rules_version = 11
 currencies = ["USD"]
 parties = [
   { id = "mof", role = "ministry", country = "KZ", balance = ["9000 USD"] },
@@ -187,7 +189,7 @@ def test_a_refusal_gives_the_limit_and_the_amount_that_would_have_fitted(run):
 
 def test_a_refusal_that_keeps_holdings_private_is_still_told_with_its_limit():
     scenario = market({"max_abroad": "30%"}, day(1), transfer("ash", "elm", 200, "E_ABROAD"))
-    run = chainsim.run(scenario, {"genesis.rules_version": 12})
+    run = chainsim.run(scenario, {"genesis.rules_version": LATEST_RULES})
     [refused] = run.chain.find("refused").transactions
     assert refused.reason == "at most 30 % of NOTE may be held abroad"
     text = frame(run.scenario)

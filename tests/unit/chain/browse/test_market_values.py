@@ -138,6 +138,7 @@ def test_an_opening_price_in_dollars_stays_in_dollars(change, usd, tmp_path):
     assert saved["genesis"]["series"][1]["price"] == "1250 USD"
 
 
+# Old version: rules 12 must refuse a price that they can't store.
 def test_an_opening_price_in_dollars_needs_a_rate_and_current_rules():
     with pytest.raises(chainsim.Refused, match="EUR has no rate against USD yet"):
         chainsim.run(market_with_gold_in_dollars(workload=[{"kind": "days"}]))

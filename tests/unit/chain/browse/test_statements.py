@@ -176,5 +176,5 @@ def test_deals_of_a_generated_market_with_faults_agree_with_balances_and_settlem
         },
         {"kind": "partition", "groups": halves, "at": f"{900 + seed % 5 * 700}ms", "for": "400ms"},
     ]
-    run = chainsim.run("explore-money", {"faults": faults, "genesis.rules_version": 9}, seed=seed)
+    run = chainsim.run("explore-money", {"faults": faults}, seed=seed)
     assert {*deals_add_up(run), *deals_agree(run)} == {""}

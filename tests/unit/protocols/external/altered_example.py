@@ -8,9 +8,11 @@ from chainsim.examples import tendermint
 from chainsim.users_protocols.external import setting
 
 SCENARIO = """
-schema = 2
+schema = 6
 name = "altered"
 duration = "60s"
+ends_with_work = true
+calendar.day = "20s"
 validators = [{ id = "n1" }, { id = "n2" }, { id = "n3" }, { id = "n4" }]
 consensus = { signatures = "fast", request_timeout = "300ms", view_change_timeout = "300ms" }
 network.latency = { kind = "constant", value = "5ms" }

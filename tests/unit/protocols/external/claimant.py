@@ -19,9 +19,11 @@ for event in map(json.loads, sys.stdin):
     print(json.dumps(answer), flush=True)
 """
 SCENARIO = """
-schema = 2
+schema = 6
 name = "claims"
 duration = "400ms"
+ends_with_work = true
+calendar.day = "20s"
 validators = 3
 disk = { fsync = "50ms" }
 faults = [{ kind = "crash", node = "v0", at = "120ms", for = "10ms" }]

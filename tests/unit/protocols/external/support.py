@@ -12,16 +12,18 @@ from scenarios.schema import Scenario
 from scenarios.support import shell
 
 SCENARIO = """
-schema = 1
+schema = 6
 name = "piped"
 title = "An external protocol"
 description = "A few transfers."
 duration = "10s"
+ends_with_work = true
+calendar.day = "20s"
 validators = [{ id = "a" }, { id = "b" }, { id = "c" }, { id = "d" }]
 consensus = { signatures = "fast", request_timeout = "500ms" }
 network.latency = { kind = "constant", value = "5ms" }
 genesis.include = "cash"
-workload = [{ kind = "transfers", rate = "10/s", start = "100ms", stop = "2s" }]
+workload = [{ kind = "transfers", arrivals = "even", rate = "10/s", start = "100ms", stop = "2s" }]
 """
 RESTART = 'faults = [{ kind = "restart", node = "a", at = "1s", downtime = "100ms" }]'
 

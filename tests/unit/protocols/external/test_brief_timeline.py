@@ -30,12 +30,13 @@ from tests.unit.protocols.external.support import cli
 PAXOS = STORED / "835668c/explore-protocol-0-b79b9ab4"
 """A fork in format 1. The second leader ignores the accepted values in its promises."""
 STALL = """
-schema = 2
+schema = 6
 name = "stall"
 duration = "3s"
+calendar.day = "20s"
 validators = 4
 consensus = { protocol = "%s", signatures = "fast" }
-workload = [{ kind = "requests", rate = "4/s", start = "500ms", stop = "2s" }]
+workload = [{ kind = "requests", rate = "4/s", arrivals = "even", start = "500ms", stop = "2s" }]
 faults = [
   { kind = "isolate", node = "v2", at = "400ms", for = "500ms" },
   { kind = "crash", nodes = ["v0", "v1"], at = "1500ms" },

@@ -11,12 +11,12 @@ from tests.unit.protocols.external.leaderless_nodes import Leaderless, LedOnce
 pytestmark = pytest.mark.slow
 
 TEXT = """
-schema = 2
+schema = 6
 name = "rounds"
 duration = "60s"
 validators = 3
 disk.fsync = "100ms"
-workload = [{ kind = "requests", rate = "1/s", start = "0s", stop = "1s" }]
+workload = [{ kind = "requests", rate = "1/s", arrivals = "even", start = "0s", stop = "1s" }]
 [consensus]
 protocol = "%s"
 signatures = "fast"

@@ -35,12 +35,12 @@ for event in map(json.loads, sys.stdin):
     print(json.dumps(answer), flush=True)
 """
 SCENARIO = """
-schema = 2
+schema = 6
 name = "mempool"
 duration = "4s"
 validators = 3
 consensus = { block_max_txs = 1, request_timeout = "300ms", signatures = "fast" }
-workload = [{ kind = "requests", rate = "2/s", start = "10ms", stop = "2500ms" }]
+workload = [{ kind = "requests", rate = "2/s", arrivals = "even", start = "10ms", stop = "2500ms" }]
 expect = { within = "3s" }
 """
 

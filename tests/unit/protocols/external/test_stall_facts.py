@@ -58,11 +58,12 @@ for event in map(json.loads, sys.stdin):
     print(json.dumps(out), flush=True)
 """
 SCENARIO = """
-schema = 2
+schema = 6
 name = "facts"
 duration = "6s"
+calendar.day = "20s"
 validators = 4
-workload = [{ kind = "requests", rate = "2/s", start = "10ms", stop = "5s" }]
+workload = [{ kind = "requests", rate = "2/s", arrivals = "even", start = "10ms", stop = "5s" }]
 faults = [{ kind = "crash", node = "v3", at = "250ms", for = "10ms" }]
 [consensus]
 block_max_txs = 1

@@ -34,7 +34,7 @@ def sweep(strategy: str, seeds: int) -> Iterator[Outcome]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("strategy", ["twins", "swarm"])
+@pytest.mark.parametrize("strategy", sized(["twins"], ["twins", "swarm"]))
 def test_sweep_of_correct_tendermint_finds_nothing(strategy: str) -> None:
     outcomes = list(sweep(strategy, sized(2, 4)))
     assert [(it.seed, it.found) for it in outcomes if it.found] == []
@@ -49,7 +49,7 @@ def test_restarted_first_leader_that_announces_its_term_again_causes_no_view_cha
 
 
 DECIDED_TWICE = """
-schema = 2
+schema = 6
 name = "decided-twice"
 duration = "30s"
 validators = 4

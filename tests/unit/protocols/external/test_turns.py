@@ -36,11 +36,11 @@ for event in map(json.loads, sys.stdin):
     print(json.dumps(answer), flush=True)
 """
 SCENARIO = """
-schema = 2
+schema = 6
 name = "turns"
 duration = "20s"
 validators = 3
-workload = [{ kind = "requests", rate = "2/s", start = "420ms", stop = "2s" }]
+workload = [{ kind = "requests", rate = "2/s", arrivals = "even", start = "420ms", stop = "2s" }]
 
 [consensus]
 block_max_txs = 1

@@ -82,9 +82,11 @@ def scheduled(protocol, steps, more=""):
     """Load a scenario of four validators with these steps."""
     return load_text(
         f"""
-        schema = 4
+        schema = 6
         name = "steps"
         duration = "1s"
+        ends_with_work = true
+        calendar.day = "20s"
         validators = [{{ id = "n1" }}, {{ id = "n2" }}, {{ id = "n3" }}, {{ id = "n4" }}]
         consensus.protocol = "{protocol}"
         schedule.steps = [{steps}]

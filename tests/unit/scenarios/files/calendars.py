@@ -50,7 +50,7 @@ def calendar_days(calendar: str, folder: Path | None = None) -> tuple[tuple[date
 def loaded(calendar, start, *settings):
     """The closed days, and the summary of the first calendar."""
     read = []
-    text = 'schema = 3\nname = "a"\nduration = "1s"\nvalidators = 4\ngenesis.include = "none"\n'
+    text = 'schema = 6\nname = "a"\nduration = "1s"\nvalidators = 4\ngenesis.include = "none"\n'
     settings = [f"calendar.start={start}", f"genesis.calendar={calendar}", *settings]
     scenario = load_text(text, overrides=settings, report=read.append)
     return closed_days(scenario.genesis), read[0]

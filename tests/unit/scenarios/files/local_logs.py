@@ -13,9 +13,10 @@ from babel.dates import format_date, format_time
 from babel.numbers import format_currency, get_decimal_symbol, get_territory_currencies
 
 from scenarios.files.options import answered
-from scenarios.loader import ScenarioErrors, load_text
+from scenarios.loader import ScenarioErrors
 from scenarios.schema import Scenario
 from scenarios.syntax.toml_writer import to_inline_toml
+from tests.unit.scenarios.chosen_schema import load_text
 from tests.unit.scenarios.registers import proposal
 
 PAYMENTS = [
@@ -30,7 +31,7 @@ PAYMENTS = [
 def market(folder: Path, currencies: list[str], rows: dict[str, Any], **workload: Any) -> Scenario:
     """A market of two banks with a log, whose file has the options ``rows``."""
     source = f"""
-        schema = 4
+        schema = 6
         name = "local"
         duration = "600h"
         validators = 4

@@ -21,7 +21,7 @@ def values_of(use: str, text: str) -> Any:
     return KINDS[use](sheets(text.encode()), options).value
 
 
-BASE = 'schema = 2\nname = "t"\nduration = "24h"\nvalidators = 4\ngenesis.include = "market"\n'
+BASE = 'schema = 6\nname = "t"\nduration = "24h"\nvalidators = 4\ngenesis.include = "market"\n'
 WITH_LATENCY = 'cities = ["Oslo", "Rome"]\nnetwork.latency = %s\n'
 MATRIX = "| RTT | Oslo | Rome |\n| --- | --- | --- |\n| Oslo | 1 | 40 |\n| Rome | 40 | 2 |\n"
 
@@ -42,6 +42,6 @@ def file_refusal(folder: Path, text: str, fields: str) -> ScenarioErrors:
 def cash_summary(folder, cells, options="", note=""):
     rows = "".join(f'bank-{bank}/cash,"{cell}"\n' for bank, cell in zip("ab", cells, strict=True))
     (folder / "t.csv").write_text(f"Account,Amount\n{rows}{note}", encoding="utf-8")
-    read, settings = [], ["schema=3", f'genesis.balances={{ file = "t.csv"{options} }}']
+    read, settings = [], [f'genesis.balances={{ file = "t.csv"{options} }}']
     load_text(MARKET, overrides=settings, folder=folder, report=read.append)
     return read[0]

@@ -41,6 +41,7 @@ def times(scenario):
     return [(row.time, row.deadline) for row in rows_of(scenario)]
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.parametrize(
     ("text", "options"),
     [
@@ -68,6 +69,7 @@ def test_zone_in_force_or_an_offset_gets_no_warning(cell):
     assert (times(scenario), scenario.warnings) == ([("08:15:00", None)], None)
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.slow
 def test_shifted_deadline_that_no_setting_repairs_gets_a_remedy_for_the_cells():
     text = HEADER + row("08:15 CET", "2027-03-30 11:00 CET")
@@ -83,6 +85,7 @@ def test_proposed_zone_is_in_the_country_of_the_currency():
     assert 'timezone = "America/Mexico_City"' in refusal(text, "MXN")
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_deadline_before_a_shifted_time_blames_the_zone_and_keeps_the_payment():
     text = HEADER + row("16:30 CST", "17:00")
     message = refusal(text, "MXN", timezone="America/Chicago")
@@ -138,6 +141,7 @@ def test_advice_to_skip_an_invalid_row_includes_the_rows_that_are_skipped():
     assert "skip = [2, 5]" in refusal(text + row("never"), skip=[2])
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_repeated_rows_can_be_kept_or_left_out_as_advised():
     text = HEADER + row("09:00") * 2
     keeping, leaving = (log(text, **it) for it in settings(log(text).warnings[0]))

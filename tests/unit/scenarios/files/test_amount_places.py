@@ -61,6 +61,7 @@ def test_amount_of_any_locale_is_read_exactly_or_questioned(locale):
     assert exact >= 4
 
 
+@pytest.mark.usefixtures("under_schema_4")
 def test_readings_of_release_0_11_stay_unless_the_table_corrects_them():
     with Path(__file__).with_name("readings-0.11.0.tsv").open(encoding="utf-8") as table:
         for row in csv.DictReader(table, delimiter="\t", restval=""):

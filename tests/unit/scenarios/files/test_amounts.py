@@ -83,8 +83,8 @@ def sheet(first, second):
     ]
 
 
-def statement(folder, schema=2, options=DEBIT):
-    source = SCENARIO.replace("schema = 2", f"schema = {schema}")
+def statement(folder, schema=6, options=DEBIT):
+    source = SCENARIO.replace("schema = 6", f"schema = {schema}")
     scenario = load_text(f'{source}rows = {{ file = "t.xlsx", {options} }}', folder=folder)
     return [(it.from_, it.to, str(it.amount)) for it in rows_of(scenario)]
 
@@ -179,8 +179,9 @@ def test_error_for_too_many_decimals_suggests_rounding_and_not_a_unit_of_million
     assert sorted(holdings(scenario).values()) == [113, 212]
 
 
-def test_ambiguous_point_in_a_number_is_read_as_a_decimal_mark_and_reported(tmp_path: Path) -> None:
-    scenario, summary = imported(tmp_path, "balances", f"Account,Amount\n{X},5.500")
+# Old version: up to schema 2, an ambiguous number has a default reading.
+def test_schema_2_reads_an_ambiguous_point_as_a_decimal_mark_and_reports_it(tmp_path: Path) -> None:
+    scenario, summary = imported(tmp_path, "balances", f"Account,Amount\n{X},5.500", schema=2)
     assert holdings(scenario) == {(X, "PKR"): 550}
     assert 'default: the point in "5.500" is a decimal mark' in summary
 

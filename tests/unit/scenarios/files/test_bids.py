@@ -96,7 +96,7 @@ def test_invalid_bid_file_is_reported_with_its_location(
         ("3 Years\nAmount (m),Price\n1,98\n5 Years\nAmount (m),Price\n2,96", "5 Y", [(M, 980_000)]),
         (f"ISIN,Amount (m),Price\n{ISIN},1,98\n{BILL},2,96", "one security", [(M, 980_000)]),
         (f"Security,Amount (m),Price\n{BILL},1,98", "the auction sells", [(M, 980_000)]),
-        ("Bid Amount Face Value,Bid Price Per Rs. 100\n1.000,98", "no unit", [(M, 980_000)]),
+        ("Bid Amount Face Value,Bid Price Per Rs. 100\n1.00,98", "no unit", [(M, 980_000)]),
         ("Kurs in %;Betrag in Mio. PKR\n98,25;1", "no column for", [(M, 982_500)]),
         ("Amount (m),Price\n1,8.38%", "look like yields", [(M, -83_800)]),
         ("Bieter,Amount (m),Price\nBank B,1,98", "nothing accounts for", [(M, 980_000)]),

@@ -171,6 +171,7 @@ def test_a_holder_without_a_country_is_not_taken_to_be_domestic(table):
     assert "ISO 3166" not in report
 
 
+# Old version: files of earlier schemas must still load without the confirmation.
 @pytest.mark.slow
 def test_the_code_of_namibia_is_refused_until_it_is_confirmed():
     text = REGISTER.format("NA", "ZA")

@@ -6,8 +6,9 @@ from pathlib import Path
 import pytest
 
 from scenarios.files.formats import Dates
-from scenarios.loader import ScenarioErrors, load_text
+from scenarios.loader import ScenarioErrors
 from scenarios.syntax.toml_writer import to_inline_toml
+from tests.unit.scenarios.chosen_schema import load_text
 from tests.unit.scenarios.files.local_logs import market
 from tests.unit.scenarios.files.readings import BASE, cash_summary
 from tests.unit.scenarios.payment_logs import rows_of
@@ -75,6 +76,7 @@ def test_soles_are_refused_in_a_scenario_without_them():
         log([("09:00", 5)], "BRL", "Monto S/")
 
 
+@pytest.mark.usefixtures("under_schema_4")
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("codes", "header", "read_as", "unit"),
@@ -94,6 +96,7 @@ def test_letter_that_may_be_a_sign_gets_a_warning_with_a_remedy(codes, header, r
     assert not log([("09:00", 5)], "USD", header).warnings
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "header"), [("IDR", "Nominal (Rp juta)"), ("BRL", "Valor (R$ mil)")]
@@ -104,6 +107,7 @@ def test_currency_alone_does_not_settle_an_unclear_scale(code, header):
     assert not log([("09:00", 5)], code, header, units={"amount": f"{code} ones"}).warnings
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.parametrize(
     ("title", "is_doubted"), [("Saldos em R$ milhões", True), ("Saldos", False)]
 )
@@ -113,6 +117,7 @@ def test_currency_alone_does_not_settle_a_local_scale_in_a_title(title, is_doubt
     assert bool(market(Path(), ["BRL"], file).warnings) == is_doubted
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.slow
 @pytest.mark.parametrize(("header", "cell"), [("Amount (Rp M)", 5), ("Amount", "Rp 5 M")])
 def test_abbreviation_with_another_local_scale_gets_a_warning(header, cell):
@@ -186,6 +191,7 @@ def test_usual_spelling_of_a_sign_is_understood(sign, code):
     assert rows_of(scenario)[0].amount == f"5.00 {code}"
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "cell"),
@@ -221,6 +227,7 @@ def test_weekday_in_a_language_of_the_scenario_is_not_taken_for_the_afternoon():
     assert rows_of(log([("15.03.2027 Du 9:05", 5)], "UZS"))[0].time == "09:05:00"
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.slow
 @pytest.mark.parametrize("word", ["Sa", "Sa.", "sa", "SA"])
 def test_saturday_is_not_taken_for_the_vietnamese_morning(word):
@@ -231,6 +238,7 @@ def test_saturday_is_not_taken_for_the_vietnamese_morning(word):
         log([(f"{word} 12:07", 5)])
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_column_of_weekdays_is_compared_with_the_dates():
     rows = ["2027-01-01;fredag", "2027-05-07;fredag"]
     assert not holiday_warnings([*rows, "2027-05-06;torsdag"], "Date;Weekday")
@@ -244,6 +252,7 @@ def test_column_of_weekdays_is_compared_with_the_dates():
 DAYS = [date(2027, 1, 4) + timedelta(19 * n) for n in range(19)]
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.slow
 @pytest.mark.parametrize("late", ["%m/%d/%Y", "%d.%m.%Y", "%Y-%m-%d"])
 @pytest.mark.parametrize("days", [DAYS, DAYS[::-1]])
@@ -253,6 +262,7 @@ def test_dates_get_a_warning_only_if_they_were_swapped(late, days):
         assert ("swapped day and month" in holiday_warnings(cells)) == is_swapped
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.parametrize(
     "cells",
     [
@@ -278,12 +288,14 @@ def test_swap_is_named_beside_the_errors_that_it_causes():
 ROWS = [(f"09:{n:02}", 1) for n in range(20)]
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.parametrize("rows", [ROWS * 2, sorted(ROWS * 2), ROWS[:12] + ROWS[6:]])
 def test_log_with_a_copied_run_of_rows_gets_a_warning(rows):
     (warning,) = log(rows).warnings
     assert "a run of rows repeats earlier rows" in warning
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.parametrize("times", [1, 2])
 def test_register_gets_a_warning_if_it_is_pasted_twice(times):
     text = "Account;Amount\n" + "".join(f"bank-a/cash;{n}\n" for n in range(1, 7)) * times

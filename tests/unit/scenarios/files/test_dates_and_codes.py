@@ -5,13 +5,14 @@ import re
 import pytest
 
 from chainsim.report.wording.variants.settings import Settings
-from scenarios.loader import ScenarioErrors, load_text
+from scenarios.loader import ScenarioErrors
 from scenarios.loading.user_notation.scenario_toml import scenario_to_document
 from scenarios.syntax.toml_writer import to_inline_toml
+from tests.unit.scenarios.chosen_schema import load_text
 from tests.unit.scenarios.workbook import write_workbook
 
 MARKET = """
-schema = 4
+schema = 6
 name = "day"
 duration = "168h"
 calendar = { start = 2027-03-12, day = "24h" }  # a Friday
@@ -107,6 +108,7 @@ def test_a_row_centuries_away_is_refused_whatever_reads_its_date():
     assert "centuries from the run" in refusal(log, time_format="%Y%m%d %H%M")
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_numbered_days_skip_holidays_and_are_doubted_unless_they_begin_with_one():
     log = log_of("Business day,Time", "2,09:00", "3,09:00")
     scenario, reports = load(log, BANKS, "genesis.calendar=[2027-03-15]")
@@ -164,6 +166,7 @@ def test_a_bic_with_and_without_its_padding_is_one_party(listed, logged):
     assert scenario.workload[1].rows[0].from_ == listed.lower()
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.parametrize(
     ("listed", "logged", "is_doubted"),
     [
@@ -239,6 +242,7 @@ def test_a_time_that_lost_its_leading_zeros_keeps_its_hour():
     assert [row.time for row in scenario.workload[1].rows] == ["01:30:00", "00:15:00"]
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_a_bank_with_nothing_but_a_name_can_be_kept():
     banks = "Name,Balance\nAsh,900\nOak,\nElm,400"
     assert 'blank balances, add lines = { 3 = "record" }' in refusal(None, banks)
@@ -254,6 +258,7 @@ def test_a_mark_at_the_end_of_a_file_is_no_row():
     assert "skipped" not in reports
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_the_advice_on_a_bank_listed_under_two_forms_of_its_code_names_the_code():
     _, reports = load(None, "ID,Name,Balance\n00123,Ash,900\n123,Ash,900")
     assert 'add names = { 123 = "00123" }' in reports

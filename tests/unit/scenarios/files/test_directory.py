@@ -12,10 +12,12 @@ from chainsim.report.terminal.data_files import Preview
 from scenarios.files.directory import Directory
 from scenarios.files.logs.log_parties import resolve_parties
 from scenarios.files.options import Reading
-from scenarios.loader import ScenarioErrors, load_text
+from scenarios.loader import ScenarioErrors
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.schema import Scenario
 from scenarios.syntax.party_names import name_key
+from tests.cases import sized
+from tests.unit.scenarios.chosen_schema import load_text
 from tests.unit.scenarios.files.samples import HEADER, NEW, PAY, STEPS, write
 from tests.unit.scenarios.registers import AUCTION, MARKET, holdings
 
@@ -43,6 +45,7 @@ def test_name_of_a_validator_means_its_party(tmp_path: Path, use: str, name: str
     assert with_name(tmp_path, use, name) == with_name(tmp_path, use, "bank-a")
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.parametrize("use", ["dealer", "holder", "payer"])
 def test_new_firm_whose_name_begins_like_a_party_s_gets_a_warning(tmp_path: Path, use: str) -> None:
     scenario = with_name(tmp_path, use, "Kivu Bank S.A. Treasury")
@@ -80,6 +83,7 @@ PAIRS = [
 ]  # fmt: skip
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.parametrize("use", ["dealer", "holder", "payer"])
 @pytest.mark.parametrize("pair", PAIRS)
 def test_new_names_that_differ_get_their_own_parties_and_money(use, pair):
@@ -104,6 +108,7 @@ def test_other_vowels_or_groups_of_digits_match_no_declared_party(use, declared,
     assert merged_genesis(scenario).parties[-1].name == name
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_new_names_that_are_alike_get_a_warning():
     _, read = with_names("payer", ["Acme Ltd.", "ACME  LTD.", "Acme Ltd"])
     assert 'resembles another: "Acme Ltd" beside acme-ltd;' in read
@@ -123,7 +128,7 @@ def folded(name):
 
 
 @pytest.mark.slow
-@settings(max_examples=150)
+@settings(max_examples=sized(30, 150))
 @given(st.text(min_size=1, max_size=4), st.text(max_size=5))
 def test_new_names_are_one_party_exactly_if_they_fold_alike(stem, extras):
     names = [stem, stem.upper(), *(stem[:n] + it + stem[n:] for it in extras for n in (1, 2))]
@@ -162,7 +167,7 @@ def test_later_files_may_spell_an_id_with_or_without_zeros(load, tmp_path, name)
 
 def test_id_without_zeros_is_refused_if_it_fits_two_holders(load, tmp_path):
     write(tmp_path / "r.xlsx", numbered("000000", "0000"))
-    register = [f'genesis.balances={{ file = "r.xlsx", {NEW} }}']
+    register = [f'genesis.balances={{ file = "r.xlsx", {NEW}, names.0123 = "0123" }}']
     with pytest.raises(ScenarioErrors, match='"123"'):
         load("log", PAY.replace("bank-a", "123"), settings=register)
 

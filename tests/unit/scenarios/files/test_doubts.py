@@ -175,6 +175,7 @@ DOUBTS = [
 ]  # fmt: skip
 
 
+# Old version: under schema 5, a doubtful file must still load.
 @pytest.mark.parametrize(
     ("kind", "content", "options", "result", "answers"), DOUBTS, ids=range(len(DOUBTS))
 )

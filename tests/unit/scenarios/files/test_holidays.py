@@ -8,10 +8,11 @@ import holidays
 import pytest
 
 from scenarios.files.calendars.countries import _build_calendar
-from scenarios.loader import ScenarioErrors, load_text
+from scenarios.loader import ScenarioErrors
 from scenarios.market.genesis import make_genesis
 from scenarios.support.keys import Keys
 from tests.unit.scenarios.brief_market import text
+from tests.unit.scenarios.chosen_schema import load_text
 from tests.unit.scenarios.files.calendars import (
     DAYS,
     EVENT,
@@ -82,6 +83,7 @@ def summary_of(content: str, options: str) -> str:
     return "\n".join(map(str, reports))
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.parametrize(
     ("more", "options", "closed", "warns"),
     [

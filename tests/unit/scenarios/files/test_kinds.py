@@ -39,14 +39,15 @@ def test_script_columns_fill_nested_fields_and_lists(tmp_path: Path) -> None:
         "at,from,tx,id,counterparty,deadline,delivery.source,delivery.target,delivery.amount,"
         "payment.source,payment.target,payment.amount,series,bars[0].serial,bars[0].fine_units,"
         "dates,Desk\n"
-        "1s,north,DVP_PROPOSE,t1,south,9s,north/bonds,south/bonds,10000 BUND,south/cash,"
+        "1s,north,DVP_PROPOSE,t1,south,9s,north/bonds,south/bonds,100.00 BUND,south/cash,"
         "north/cash,99.00 EUR,,,,,x\n"
         "2s,north,VAULT_ATTEST,,,,,,,,,,GOLD,0071,400000,,x\n"
         "3s,central,HOLIDAYS_ADD,,,,,,,,,,,,,2026-05-01; 2026-05-04,x\n",
         encoding="utf-8",
     )
-    text = SCENARIO.replace('kind = "log"', 'kind = "script"\nsteps = "steps.csv"')
-    text = text.replace("schema = 2", "schema = 1")
+    text = SCENARIO.replace(
+        'kind = "log"', 'kind = "script"\nsteps = { file = "steps.csv", ignore = ["Desk"] }'
+    )
     read: list[Any] = []
     script: Any = load_text(text, folder=tmp_path, report=read.append).workload[0]
     trade, bars, holidays = (step.body for step in script.steps)

@@ -63,6 +63,7 @@ def test_sign_means_the_stated_currency_or_the_only_one_that_uses_it(
     assert paid(currencies, cell, **options) == ([amount], "")
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.parametrize(
     ("currencies", "cell", "options", "usual", "advice"),
     [
@@ -80,12 +81,14 @@ def test_sign_that_fits_two_currencies_keeps_its_usual_one_with_a_warning(
     assert f"add {advice} beside" in warning
 
 
+@pytest.mark.usefixtures("under_schema_4")
 def test_letter_that_is_a_scale_and_a_sign_stays_a_scale_with_a_warning():
     amounts, warning = paid("MMK", "150 K")
     assert amounts == ["150000.00 MMK"]
     assert 'add units = { amount = "MMK ones" } beside' in warning
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_dollar_among_bare_pesos_stays_a_dollar_with_a_warning():
     amounts, warning = paid("COP USD", "$5", "7", units={"amount": "COP"})
     assert amounts == ["5.00 USD", "7.00 COP"]

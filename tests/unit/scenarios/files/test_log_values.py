@@ -56,6 +56,7 @@ def test_abbreviation_of_the_stated_zone_is_local_time(cell, zone):
     assert (rows_of(scenario)[0].time, scenario.warnings) == ("09:15:00", None)
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_abbreviation_of_the_other_season_is_converted_with_a_warning():
     text = timed("2027-03-15,09:15,PST", header="Date,Time,Time Zone")
     scenario = log(text, timezone="America/Los_Angeles")
@@ -147,6 +148,7 @@ def test_ignored_deadlines_have_no_effect_and_get_a_hint_that_works():
 REPEATED = timed("R1,09:30", "R2,09:30", "R1,09:30", "R1,09:31", "R2,9:30:00", header="Ref,Time")
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_repeated_rows_are_read_with_a_warning_whose_advice_removes_them():
     scenario = log(REPEATED)
     [warning] = scenario.warnings
@@ -157,12 +159,14 @@ def test_repeated_rows_are_read_with_a_warning_whose_advice_removes_them():
         assert (len(rows_of(scenario)), scenario.warnings) == (count, None)
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_equal_rows_are_repeats_only_with_a_reference():
     assert not log(timed("09:30", "09:30")).warnings
     text = timed("A1,09:30", "A2,09:30", "A1,09:30", header="UTR,Time")
     assert "line 4 repeats line 2" in log(text, ignore=["UTR"]).warnings[0]
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_default_that_a_column_overrides_gets_a_warning_whose_advice_applies_it():
     text = "Time,Source,Beneficiary,Amount,Branch\n09:00,Gateway,south,1,A\n"
     options = {"defaults": {"from": "north", "role": "dealer"}, "ignore": ["Branch"]}
@@ -194,6 +198,7 @@ def in_berlin(header, cells, **options):
     return log(timed(cells, header=header), meanings=meanings, timezone="Europe/Berlin", **options)
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("header", "local"),
@@ -219,6 +224,7 @@ def test_header_with_an_offset_or_without_a_foreign_zone_gets_no_warning(header,
     assert (rows_of(scenario)[0].time, scenario.warnings) == (local, None)
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_foreign_city_in_the_header_of_times_gets_a_warning_whose_remedy_converts_them():
     [warning] = in_berlin("Time (Singapore)", "2027-03-10 16:00").warnings
     scenario = in_berlin("Time (Singapore)", "2027-03-10 16:00", **pasted(warning))
@@ -226,6 +232,7 @@ def test_foreign_city_in_the_header_of_times_gets_a_warning_whose_remedy_convert
     assert not in_berlin("Time (Berlin)", "2027-03-10 16:00").warnings
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_zone_in_the_header_of_deadlines_is_applied_or_gets_a_warning():
     scenario = in_berlin("Time (UTC),Due (local)", "2027-03-10 07:30,12:00")
     assert rows_of(scenario)[0].deadline == "12:00:00"

@@ -95,6 +95,7 @@ def test_unit_option_applies_to_a_square_table(tmp_path: Path) -> None:
     assert one_way_us(made, "a", "b") == 10_500
 
 
+# Old version: schema 1 only warns of what later schemas refuse.
 def test_zero_latency_in_a_list_of_city_pairs_is_accepted_with_a_warning_under_schema_1(
     tmp_path: Path,
 ) -> None:
@@ -111,7 +112,7 @@ def test_only_the_needed_cities_of_a_large_file_are_stored(tmp_path: Path, is_sq
     if is_square:
         rows = [",".join(["", *(f"c{b}" for b in span)])]
         rows += [",".join([f"c{a}", *(str((100 * a + b) * (a != b)) for b in span)]) for a in span]
-    more = "schema = 2\nconsensus.status_interval = '9s'\n"
+    more = "schema = 6\nconsensus.status_interval = '9s'\n"
     more += 'genesis.parties = [{ id = "far", role = "dealer", city = "c5" }]'
     made = with_matrix(tmp_path, "\n".join(rows), "c3", "c7", more=more)
     assert (one_way_us(made, "c3", "c7"), one_way_us(made, "c5", "c3")) == (153_500, 251_500)

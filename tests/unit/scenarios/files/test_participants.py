@@ -12,7 +12,7 @@ from tests.unit.scenarios.registers import holdings
 from tests.unit.scenarios.workbook import write_workbook
 
 MARKET = """
-schema = 4
+schema = 6
 name = "list"
 duration = "24h"
 calendar = { start = 2027-03-15, day = "24h" }

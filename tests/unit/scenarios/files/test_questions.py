@@ -11,7 +11,8 @@ from tests.unit.scenarios.files.samples import HOLDERS_AND_SUM
 from tests.unit.scenarios.registers import imported
 
 
-@pytest.mark.parametrize("schema", ["schema=1", "schema=2"])
+# Old version: even schema 1, which only warns of doubts, must refuse this.
+@pytest.mark.parametrize("schema", ["schema=1", "schema=6"])
 def test_unanswered_option_is_refused_with_its_question(schema: str) -> None:
     error = refused("balances", HOLDERS_AND_SUM, CUSTODIAN, schema, 'FILE.lines={ 4 = "?" }')
     assert "equals the sum of the other rows" in str(error)

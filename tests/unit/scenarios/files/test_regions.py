@@ -76,6 +76,7 @@ def test_calendar_offers_and_selects_its_sections(load):
         load("calendar", content, where, "skip = [2, 5]")
 
 
+# Old version: earlier schemas only warn of what schema 6 refuses.
 @pytest.mark.parametrize("name", ["CATEGORIES", "DESCRIPTION", "X-ART"])
 @pytest.mark.parametrize("other", ["{name}:Brauch\n", ""])
 def test_property_that_divides_the_events_is_a_question(name: str, other: str) -> None:
@@ -94,7 +95,7 @@ def test_property_that_divides_the_events_is_a_question(name: str, other: str) -
 def summary_of_events(property_of):
     event = "BEGIN:VEVENT\nDTSTART:20210505\nSUMMARY:Day {0}\nX-NOTE-{0}:a\n{1}\nEND:VEVENT\n"
     events = "".join(event.format(n, property_of(n)) for n in range(120))
-    options = Reading(file="", currencies={}, schema=2)
+    options = Reading(file="", currencies={}, schema=5)
     read_icalendar_days(f"BEGIN:VCALENDAR\n{events}END:VCALENDAR\n", options)
     return str(options.summary)
 

@@ -106,6 +106,7 @@ DOUBTS = [
 ]
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.parametrize(("kind", "content", "option", "line"), DOUBTS, ids=range(len(DOUBTS)))
 def test_doubt_names_its_line_and_an_option_that_settles_it(load, kind, content, option, line):
     remedy = advised(load(kind, content, option), line)

@@ -69,8 +69,8 @@ def test_title_that_names_the_quantity_does_not_scale_the_cash_in_silence(tmp_pa
     text = f'{EURO_MARKET}[[workload]]\nkind = "log"\n[workload.rows]\nfile = "t.csv"\n'
     text += 'units.quantity = "thousand"\n'
     with pytest.raises(ScenarioErrors, match='also applied to "Amount"'):
-        load_text(text, overrides=["schema=3"], folder=tmp_path)
-    scenario = load_text(text + 'units.amount = "ones"', overrides=["schema=3"], folder=tmp_path)
+        load_text(text, folder=tmp_path)
+    scenario = load_text(text + 'units.amount = "ones"', folder=tmp_path)
     assert scenario.workload[1].rows[0].amount == "1990.00 EUR"
 
 
@@ -98,6 +98,7 @@ def test_suggested_scale_keeps_its_factor(load, top, scale):
     assert not scenario.warnings
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.parametrize("title", ["Unit: hundred million rupees", "Tens of millions of rupees"])
 def test_no_scale_is_suggested_if_its_factor_is_unknown(load, title):
     assert advised(load("balances", f"{title}\n{HOLDERS}", NEW), 1) == 'units = { amount = "?" }'

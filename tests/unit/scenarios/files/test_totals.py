@@ -12,6 +12,7 @@ from tests.unit.scenarios.imported_tables import loaded
 from tests.unit.scenarios.registers import BOND, holdings, proposal
 
 
+# Old version: schema 1 only warns of what later schemas refuse.
 @pytest.mark.parametrize(
     ("text", "line", "as_total", "as_record"),
     [
@@ -68,6 +69,7 @@ def test_a_doubtful_row_that_is_left_out_still_begins_its_group() -> None:
     assert 'blanks = "' in str(refused("balances", text, CUSTODIAN, NORTH))
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_a_wrong_total_of_all_groups_is_a_warning_under_where() -> None:
     text = BOOKS.format("South,Yew,1") + "\n,Total,99"
     assert total_held(text, NORTH) == 34
@@ -106,6 +108,7 @@ PARTS = [
 ]
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.slow
 @pytest.mark.parametrize(("content", "line"), PARTS, ids=range(len(PARTS)))
 def test_part_of_another_row_can_be_left_out_or_confirmed(load, content, line):
@@ -117,6 +120,7 @@ def test_part_of_another_row_can_be_left_out_or_confirmed(load, content, line):
     assert (without.warnings, kept.warnings) == (None, None)
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_total_in_an_unknown_language_and_the_row_below_it_are_doubted(load):
     content = HOLDERS + "Jumlah,730\nAsing,60"
     total = advised(load("balances", content, NEW), 4)
@@ -134,6 +138,7 @@ SUBTOTALS = [
 ]
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.slow
 @pytest.mark.parametrize(("rows", "total"), SUBTOTALS)
 def test_subtotals_in_any_language_can_be_left_out_or_confirmed(load, rows, total):
@@ -146,6 +151,7 @@ def test_subtotals_in_any_language_can_be_left_out_or_confirmed(load, rows, tota
     assert (without.warnings, kept.warnings) == (None, None)
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_group_of_a_subtotal_may_begin_with_a_new_asset(load):
     rows = "".join(f"\n{it}00000,{BOND}" for it in ("B,4", "C,2", "Razem,6"))
     content = f"Holder,Amount,Asset\nA,70000,PKR{rows}"
@@ -157,6 +163,7 @@ def test_question_about_a_grand_total_names_the_subtotals(load):
         load("balances", register("A,4 B,2 Razem,6 C,9 Razem,9 Total,15"), NEW)
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_total_that_an_option_names_is_still_compared_with_its_rows(load):
     content, answer = register("A,400 B,150 C,200 Total,600"), 'lines.5 = "total"'
     doubted = load("balances", content, NEW, answer)
@@ -165,6 +172,7 @@ def test_total_that_an_option_names_is_still_compared_with_its_rows(load):
     assert not load("balances", content, NEW, answer, "skip = [3]").warnings
 
 
+@pytest.mark.usefixtures("under_schema_5")
 def test_confirming_indented_rows_casts_doubt_on_the_sum_above_them(load):
     content = "Holder,Amount\nBankalar,730\n  Ege,420\n  Marmara,310\nFonlar,55"
     confirmed = 'lines = { 3 = "record", 4 = "record" }'

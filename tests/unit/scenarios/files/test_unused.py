@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 import chainsim
 from chainsim.report.wording.outcome.verdict import full_verdict
 from scenarios.loader import ScenarioErrors
+from tests.cases import sized
 from tests.reach import must_reach, reached
 from tests.unit.scenarios.imported_tables import CLEAN, LOG, WORD, loaded, meaning
 from tests.unit.scenarios.registers import MARKET, holdings, imported, proposal, remedy
@@ -34,8 +35,8 @@ FIGURE = st.sampled_from(["", "0", "7", "1,500", "2.500", "05.03.2024", "3/4/202
 
 
 @pytest.mark.slow
-@must_reach(ignored=8)
-@settings(max_examples=25, deadline=None, derandomize=True)
+@must_reach(ignored=sized(3, 8))
+@settings(max_examples=sized(10, 25), deadline=None, derandomize=True)
 @pytest.mark.parametrize("kind", CLEAN)
 @given(data=st.data())
 def test_extra_columns_titles_and_notes_are_either_ignored_or_refused(
@@ -62,12 +63,12 @@ def test_extra_columns_titles_and_notes_are_either_ignored_or_refused(
 
 
 @pytest.mark.slow
-@settings(max_examples=40, deadline=None, derandomize=True)
+@settings(max_examples=sized(15, 40), deadline=None, derandomize=True)
 @given(
     name=st.tuples(st.sampled_from(["", "Total ", "Sum ", "Mean ", "Note: ", "* "]), PHRASE),
     amount=st.sampled_from(["500", "70.5", "570.5"]) | st.integers(1, 10**9).map(str),
     place=st.integers(1, 3),
-    schema=st.sampled_from([1, 2]),
+    schema=st.sampled_from([1, 6]),
 )
 def test_balance_row_with_any_account_name_adds_exactly_its_amount_to_the_total(
     name: tuple[str, str], amount: str, place: int, schema: int
@@ -79,9 +80,10 @@ def test_balance_row_with_any_account_name_adds_exactly_its_amount_to_the_total(
     assert total == 57_050 + round(100 * float(amount))
 
 
+# Old version: schema 1 only warns of what later schemas refuse.
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", CLEAN)
-def test_unknown_column_is_refused_under_schema_2_and_a_warning_under_1(kind: str) -> None:
+def test_unknown_column_is_refused_but_only_a_warning_under_schema_1(kind: str) -> None:
     cells = ("Zork", "plugh", "xyzzy")
     text = "\n".join(map(",".join, zip(CLEAN[kind][2].splitlines(), cells, strict=True)))
     with pytest.raises(ScenarioErrors, match=r'"Zork": "plugh" \(1\), "xyzzy" \(1\)'):
@@ -129,7 +131,7 @@ def test_unread_column_warning_appears_in_the_notes_summary_and_stored_run(
 HOLDERS = "Holder,Custodian,Amount\nAsh,bank-a,100\nElm,bank-a,5\n"
 
 
-@pytest.mark.parametrize("schema", [1, 2])
+@pytest.mark.parametrize("schema", [1, 6])
 @pytest.mark.parametrize(
     ("text", "option", "outcome"),
     [
@@ -184,7 +186,7 @@ def test_first_import_error_already_asks_for_the_needed_option(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", CLEAN)
+@pytest.mark.parametrize("kind", sized(["balances", "calendar", "square"], CLEAN))
 @pytest.mark.parametrize("unit", ["1", "in ("])
 def test_huge_cell_anywhere_is_ignored_or_refused_briefly(kind: str, unit: str) -> None:
     clean = [it.split(",") for it in CLEAN[kind][2].splitlines()]

@@ -15,7 +15,7 @@ from scenarios.support.keys import Keys
 from tests.unit.ledger.support import Desk
 from tests.unit.scenarios.own_market import MARKET, genesis_of, reported
 
-BARE = 'schema = 3\nname = "week"\nvalidators = 4\nduration = "9s"\ncalendar.start = 2027-02-01\n'
+BARE = 'schema = 6\nname = "week"\nvalidators = 4\nduration = "9s"\ncalendar.start = 2027-02-01\n'
 EGYPT = "genesis.calendar=country:EG"
 
 
@@ -44,6 +44,7 @@ def test_a_weekend_that_changes_is_right_before_and_after_the_change():
         assert (day not in closed) == country.is_working_day(day), day
 
 
+# Old version: schema 2 and rules 4 have a fixed weekend, and must keep it.
 @pytest.mark.slow
 def test_calendars_that_disagree_warn_unless_the_weekend_is_stated():
     both, stated = 'genesis.calendar=["country:EG", "market:ECB"]', 'genesis.weekend=["friday"]'
@@ -93,7 +94,7 @@ def test_a_log_moves_its_rows_off_the_calendars_weekend(tmp_path):
     rows = "".join(f"2027-02-0{day} 09:00,dealer-a,dealer-b,5\n" for day in (5, 7))
     (tmp_path / "log.csv").write_text(f"Time,From,To,Amount\n{rows}")
     log = 'workload = [{ kind = "log", rows = { file = "log.csv", weekends = "monday" } }]'
-    scenario = load_text(BARE + log, overrides=[EGYPT, "duration=1h"], folder=tmp_path)
+    scenario = load_text(BARE + log, overrides=[EGYPT, "duration=168h"], folder=tmp_path)
     sent = [f"{it.date} {it.time}" for it in scenario.workload[0].rows]
     assert sent == ["2027-02-07 00:00:00", "2027-02-07 09:00:00"]
 

@@ -12,21 +12,18 @@ from tests.unit.scenarios.payment_logs import SCENARIO, rows_of
 
 METALS = "".join(
     f'[[genesis.series]]\nid = "{id_}"\ninstrument = "commodity"\nmetal = "{id_.lower()}"\n'
-    f'issue_date = 2026-01-01\ndenomination = "1 {id_}"\nissuer_account = "treasury/cash"\n'
+    f'issue_date = 2026-01-01\nissuer_account = "treasury/cash"\n'
     for id_ in ("GOLD", "SILVER")
 )
 
 
-def read(header: str, *rows: str, options: str = "", schema: int = 4, title: str = "") -> Any:
+def read(header: str, *rows: str, options: str = "", schema: int = 6, title: str = "") -> Any:
     """The rows and the summary of a log, given from its column Security onwards."""
     lines = [title, f"Time,Seller,Buyer,Security,{header}"]
     lines += [f"10:00,north,south,{row}" for row in rows]
     content = "\n".join(lines)
-    text = SCENARIO.replace("schema = 2", f"schema = {schema}")
+    text = SCENARIO.replace("schema = 6", f"schema = {schema}")
     text += f"[workload.rows]\nfile = 'log.csv'\ntext = '''{content}'''\n{options}\n{METALS}"
-    if schema > 4:  # later schemas refuse whole numbers beside a series
-        text = re.sub(r'"(\d+) BUND"', r'"\1.00 BUND"', text)
-        text = re.sub(r'denomination = "1 (GOLD|SILVER)"', "", text)
     reports: list[Any] = []
     return rows_of(load_text(text, report=reports.append)), "\n".join(map(str, reports))
 
@@ -96,6 +93,7 @@ def test_unclear_weight_is_refused(header: str, row: str, options: str, message:
         read(header, row, options=options)
 
 
+# Old version: files of earlier schemas must keep their ounces.
 def test_earlier_schemas_keep_ounces_with_a_warning_unless_a_title_objects() -> None:
     (row,), summary = read("Quantity,Amount", "GOLD,1.5,9", schema=3)
     assert row.quantity == "1500 GOLD"

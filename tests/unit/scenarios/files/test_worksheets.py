@@ -9,7 +9,8 @@ import xlsxwriter
 import xlwt
 
 from scenarios.files.decoding.extent import Limits, Scanner
-from scenarios.loader import ScenarioErrors, load_text
+from scenarios.loader import ScenarioErrors
+from tests.unit.scenarios.chosen_schema import load_text
 from tests.unit.scenarios.registers import MARKET
 
 
@@ -74,10 +75,10 @@ COVER = Tab("Cover", [["Opening balances"], ["Prepared by the back office"]])
 
 @pytest.fixture
 def summary_of(tmp_path):
-    def read(write, tabs, options="", field="balances", schema=2):
+    def read(write, tabs, options="", field="balances", more=()):
         write(tmp_path / "t.dat", tabs)
         reports = []
-        settings = [f'genesis.{field}={{ file = "t.dat"{options} }}', f"schema={schema}"]
+        settings = [f'genesis.{field}={{ file = "t.dat"{options} }}', *more]
         load_text(MARKET, overrides=settings, folder=tmp_path, report=reports.append)
         return reports[0]
 
@@ -98,6 +99,7 @@ def test_visible_sheet_is_read_and_named_beside_a_hidden_one(summary_of, write, 
     assert not summary.warnings
 
 
+# Old version: schema 1 only warns of what later schemas refuse.
 @pytest.mark.slow
 def test_visible_table_with_unknown_headers_is_a_question_that_names_the_hidden_sheet(summary_of):
     tabs = [Tab("Old", OLD, 1), Tab("Today", register(1, 2, ("Konto", "Betrag")))]
@@ -105,9 +107,10 @@ def test_visible_table_with_unknown_headers_is_a_question_that_names_the_hidden_
         summary_of(xlsx, tabs)
     answer = ', meanings = { Konto = "account", Betrag = "amount" }'
     assert summary_of(xlsx, tabs, answer).totals == {"PKR": 300}
-    assert 'hidden sheet "Old" is read' in summary_of(xlsx, tabs, schema=1).warnings[0]
+    assert 'hidden sheet "Old" is read' in summary_of(xlsx, tabs, more=["schema=1"]).warnings[0]
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.slow
 @pytest.mark.parametrize("cover", [COVER, Tab("Empty", [])])
 def test_only_table_on_a_hidden_sheet_is_read_with_a_warning_until_it_is_named(summary_of, cover):
@@ -125,6 +128,7 @@ def test_bad_cell_on_the_visible_sheet_is_refused_although_the_hidden_one_is_sou
         summary_of(xlsx, [Tab("Old", OLD, 1), Tab("Today", register(1, "lots"))])
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.parametrize("write", [xlsx, xls, ods])
 def test_hidden_rows_are_read_with_their_count_and_value_until_they_are_skipped(summary_of, write):
     tabs = [Tab("A", [*register(1, 20), ["bank-b/cash", 300]], hidden_lines=(3, 4))]
@@ -136,6 +140,7 @@ def test_hidden_rows_are_read_with_their_count_and_value_until_they_are_skipped(
     assert (skipped.totals, skipped.warnings) == ({"PKR": 100}, [])
 
 
+@pytest.mark.usefixtures("under_schema_5")
 @pytest.mark.slow
 def test_hidden_rows_that_an_option_leaves_out_get_no_warning(summary_of):
     rows = [["Date", "State"], ["2021-03-23", "Hesse"], ["2021-03-24", "Bavaria"]]

@@ -17,7 +17,7 @@ ACCOUNTS = ",".join(
     f'{{id="{bank}/cash",owner="{bank}",balance=["5000.00 COP"]}}' for bank in BANKS
 )
 MARKET = f"""
-schema = 4
+schema = 6
 name = "sites"
 duration = "13h"
 calendar = {{ start = 2027-03-10, day = "24h", hours = "09:00-13:00" }}

@@ -63,12 +63,13 @@ def test_only_a_scenario_with_expect_sometimes_is_told_that_it_is_ignored(events
     assert any("expect.sometimes" in note for note in grid.notes) is is_noted
 
 
-def test_schema_3_tests_a_default_city_and_schema_4_asks_for_the_missing_one():
+# Old version: schema 3 must keep its default city.
+def test_schema_3_tests_a_default_city_and_a_later_one_asks_for_the_missing_one():
     unplaced = MARKET.replace(', city = "west"', "")
-    cities = column(grid_of(unplaced, targets=["city"]), 0)
+    cities = column(grid_of(unplaced.replace("schema = 6", "schema = 3"), targets=["city"]), 0)
     assert cities == ["city:north", "city:south", "city:east", "city:karachi"]
     with pytest.raises(Refused, match=r"no city: cedar.*--targets party"):
-        grid_of(unplaced.replace("schema = 3", "schema = 4"))
+        grid_of(unplaced)
 
 
 def test_a_run_that_ends_at_the_close_is_lengthened():
