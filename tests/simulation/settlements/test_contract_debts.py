@@ -1,5 +1,7 @@
 """The debts that contracts state are rows of the table of settlements."""
 
+from datetime import date
+
 import pytest
 
 import chainsim
@@ -98,3 +100,16 @@ def test_the_harm_to_a_debt_is_what_the_faults_left_unpaid_of_all_its_parts():
 
 def test_a_stress_test_of_contracts_is_not_screened():
     assert "contract" in screening_obstacle(chainsim.load(market(*REPO)))
+
+
+def test_a_coupon_that_a_late_seller_passes_on_is_a_row():
+    """The repayment is due on the 2nd, and comes a day after the coupon of the 4th."""
+    calendar = {"start": date(2027, 3, 1), "day": "10s"}
+    late = called(45, "ash", "repo.repay(name='r')")
+    scenario = market(*REPO[:2], late, duration="50s", calendar=calendar)
+    scenario["workload"] = [{"kind": "coupons"}]
+    scenario["genesis"]["parties"][0]["balance"] = ["10,000 USD"]
+    terms = {"issue_date": date(2026, 9, 4), "maturity_date": date(2029, 9, 4)}
+    scenario["genesis"]["series"][0] |= terms
+    rows = rows_of(chainsim.run(scenario))
+    assert [row for row in rows if row[0] == "claim"] == [("claim", "on-time", 3_500)]
