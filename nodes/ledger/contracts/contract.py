@@ -193,7 +193,9 @@ class Contract:
         if settles is None:
             Spending(ctx, self.id, payments, 0).execute(None)
             return
-        rest = debts.after_payment(ctx, self.id, settles, payments[-1])
+        # A trade may settle a debt with either leg: the buyer's payment, or the seller's delivery.
+        leg = payments[0] if payments[0].hold.asset == settles.asset else payments[-1]
+        rest = debts.after_payment(ctx, self.id, settles, leg)
         due = debts.settlement_date(ctx, settles)
         Spending(ctx, self.id, payments, settles.number).execute(due)
         ctx.put((OWED, serial_key(settles.number)), rest)

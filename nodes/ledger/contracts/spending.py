@@ -43,7 +43,7 @@ class Payment(NamedTuple):
 
 class Spending:
     """One payment, or the two legs of a trade with the goods first. ``settles`` is the number of
-    the debt towards which the last leg counts, or 0."""
+    the debt towards which one of them counts, or 0."""
 
     def __init__(
         self, ctx: TxContext, contract: str, legs: tuple[Payment, ...], settles: int

@@ -63,7 +63,7 @@ class Movement(msgspec.Struct, frozen=True, array_like=True):
     contract: str
     legs: tuple[MovedLeg, ...]
     settles: int = 0
-    """The number of the debt towards which the last leg counts; 0 for none."""
+    """The number of the debt towards which the leg in that debt's asset counts; 0 for none."""
 
 
 class Owed(msgspec.Struct, frozen=True):

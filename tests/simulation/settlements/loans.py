@@ -2,13 +2,14 @@
 
 from datetime import date, timedelta
 
-from chainsim.contracts import Contract, Debt, Money, PartyId, Table, call
+from chainsim.contracts import Contract, Debt, Hold, Money, PartyId, Table, call
 
 EXAMPLES = "chainsim.examples.contracts"
 
 
 class Loans(Contract):
     debts = Table(Debt)
+    holds = Table(Hold)
 
     @call
     def promise(self, name: str, to: PartyId, amount: Money, by: timedelta) -> None:
@@ -30,6 +31,14 @@ class Loans(Contract):
     @call
     def give_up(self, name: str) -> None:
         self.write_off(self.debts[name])
+
+    @call
+    def fund(self, name: str, price: Money) -> None:
+        self.holds[name] = self.reserve(price)
+
+    @call
+    def deliver(self, name: str, bonds: Money, price: Money) -> None:
+        self.trade(self.reserve(bonds), bonds, self.holds[name], price, settles=self.debts[name])
 
     @call
     def trade_alone(self, bonds: Money, price: Money) -> None:

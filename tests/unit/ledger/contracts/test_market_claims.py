@@ -36,10 +36,10 @@ class Forward(Contract):
         self.debts[0] = self.owe(debtor, to, amount, due=due or self.now + timedelta(seconds=1))
 
     @call
-    def settle(self) -> str:
+    def settle(self, *, is_cash_first: bool = False) -> str:
         debt = self.debts.get(0)
         first, last = self.holds[BOND], self.holds["PKR"]
-        if debt and debt.asset == BOND:
+        if is_cash_first:
             first, last = last, first
         try:
             self.trade(first, self.left(first), last, self.left(last), settles=debt)
@@ -105,9 +105,9 @@ def test_the_balances_are_those_of_a_late_sale(is_paid_first, terms):
     assert deals[0] == deals[1]
 
 
-def settled_after_the_coupon(market: Market) -> float:
+def settled_after_the_coupon(market: Market, **options) -> float:
     market.pay_coupon(2)
-    assert market.result(BUYER, "forward.settle") == "OK"
+    assert market.result(BUYER, "forward.settle", **options) == "OK"
     return buyers_income(market)
 
 
@@ -147,11 +147,12 @@ def test_a_trade_that_settles_no_debt_has_no_claim():
     assert settled_after_the_coupon(market) == 0
 
 
-def test_a_debt_of_delivery_gives_the_claim_too():
+@pytest.mark.parametrize("is_cash_first", [False, True])
+def test_a_debt_of_delivery_gives_the_claim_too(is_cash_first):
     market = funded()
     market.result(BUYER, "forward.agree", debtor=SELLER, to=BUYER, amount=bonds(10), due=RECORD_DAY)
     pass_the_record_date(market)
-    assert settled_after_the_coupon(market) == COUPON
+    assert settled_after_the_coupon(market, is_cash_first=is_cash_first) == COUPON
 
 
 def test_a_seller_that_cannot_pay_the_claim_blocks_the_whole_trade():

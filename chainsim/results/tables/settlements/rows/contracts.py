@@ -96,7 +96,10 @@ class ContractRows:
             rows = [deals.immediate(books, "transfer", leg, at_us) for leg in legs]
         rows = [replace(row, opened_by=request, ending=_SETTLED) for row in rows]
         if movement.settles:
-            rows[-1] = self._paid_part(rows[-1], movement.settles, legs[-1].amount)
+            # A trade settles a debt of cash with its payment, and one of delivery with its goods.
+            owed, _ = self._debts[movement.settles]
+            index = 0 if legs[0].asset == owed.asset else -1
+            rows[index] = self._paid_part(rows[index], movement.settles, legs[index].amount)
         return [replace(row, reference=movement.contract, is_of_contract=True) for row in rows]
 
     def _trade(self, delivery: Leg, cash: Leg, at_us: int) -> Movement:
