@@ -36,6 +36,8 @@ class Coupons(MoneyProperty):
                 credited[posting.account] += posting.delta
             elif (posting.account, posting.partition) == (series.issuer_account, "free"):
                 debit -= posting.delta
+            elif (posting.account, posting.partition) == (series.issuer_account, "reserved"):
+                credited[posting.account] += posting.delta  # A hold ends, which pays nobody.
             else:
                 what = "took {} from {}"
                 yield Text(what, self.shown(-posting.delta, posting.asset), posting.account)

@@ -15,7 +15,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.money import coupon_books, eligibility, taxes, terms
+from chainsim.checks.money import coupon_books, eligibility, holds, taxes, terms
 from chainsim.checks.money.audit_step import (
     COUPONS,
     ENTITLEMENTS,
@@ -112,6 +112,8 @@ def _pay(step: AuditStep, body: CouponPay) -> Objections:
     # One transaction pays a page of at most ``limit`` holders, in the order of their ids.
     page = list(islice(unpaid, body.limit))
     total = sum(amount for _, amount in page)
+    if books.rules.holders_precede_holds:
+        holds.end_holds(step, issuer, currency, total)
     yield from eligibility.may_spend(step, ENTITLEMENTS, issuer, currency, total)
     step.post(issuer, currency, -total)
     for account, amount in page:

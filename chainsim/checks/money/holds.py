@@ -214,7 +214,7 @@ def _licensed(books: Books, payer: str) -> Objections:
 
 
 def end_holds(step: AuditStep, account: str, asset: str, wanted: int) -> None:
-    """Expect an authority's order to end whole holds, newest first, until ``wanted`` is free."""
+    """Expect a transaction to end whole holds, newest first, until ``wanted`` is free."""
     holds = step.books.holds.get((account, asset), {})
     for number in sorted(holds, reverse=True):
         if step.balance(account, asset) >= wanted:

@@ -30,6 +30,7 @@ from chainsim.checks.money import (
     dvp,
     eligibility,
     holder_limits,
+    holds,
     taxes,
     terms,
 )
@@ -220,6 +221,8 @@ def _redeem(step: AuditStep, body: Redeem) -> Objections:
     page = dict.fromkeys(islice(security.holders, body.limit))
     total = sum(books.held(id_, series.id) for id_ in page if not books.is_issuers(security, id_))
     issuer = series.issuer_account
+    if books.rules.holders_precede_holds:
+        holds.end_holds(step, issuer, series.currency, total)
     yield from eligibility.may_spend(step, SECURITIES, issuer, series.currency, total)
     if not step.succeeded:
         return

@@ -98,6 +98,7 @@ class AuditRules:
 
         self.one_payment_path: Final = version >= RULES_V14
         self.debts_carry_claims: Final = version >= RULES_V14
+        self.holders_precede_holds: Final = version >= RULES_V14
         self.moves_end_holds: Final = version >= RULES_V14
 
 

@@ -38,7 +38,9 @@ from scenarios.plan.refusal_causes import ids_named_by
 from scenarios.verbs.register import Register
 from scenarios.verbs.spec import Lane, Leftover
 
-_CHANGE_HOLDS: Final = frozenset(("CONTRACT_CALL", "FREEZE", "FORCED_TRANSFER", "REDEEM"))
+_CHANGE_HOLDS: Final = frozenset(
+    ("CONTRACT_CALL", "FREEZE", "FORCED_TRANSFER", "COUPON_PAY", "REDEEM")
+)
 
 
 class Moves:

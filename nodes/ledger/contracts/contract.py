@@ -172,9 +172,10 @@ class Contract:
         debts.end(self._ctx, self.id, debt, "defaulted")
 
     def on_hold_ended(self, hold: Hold, amount: Money) -> None:
-        """Called when a seizure, an ordered move, the freeze of an amount or a redemption has ended
-        a hold, of which ``amount`` was left. It may change tables and debts and release holds, but
-        it has no sender and can't refuse or pay."""
+        """Called when the ledger has ended a hold, of which ``amount`` was left: for a seizure, an
+        ordered move, the freeze of an amount, a redemption, or a payment that the issuer owes. It
+        may change tables and debts and release holds, but it has no sender and can't refuse or pay.
+        """
 
     def _require_call(self, name: str) -> ContractCall:
         if self._call is None:

@@ -218,7 +218,10 @@ def _income_deals(
         if name.startswith("tax."):
             holder = name.removeprefix("tax.")
             taxes[cash_accounts.get(holder, holder)] += int(value)
-    # The first posting debits the issuer for all holders. Any other debit of cash repays credit for
+    # The receipt may begin with a pair of postings for each of the issuer's holds that it ends.
+    while postings and (postings[0].asset, postings[0].partition) == (currency, "reserved"):
+        postings = postings[2:]
+    # The next posting debits the issuer for all holders. Any other debit of cash repays credit for
     # which the bonds were pledged.
     holder_postings = list(postings[1:] if int(data["paid"]) else postings)
     repayments = [

@@ -27,6 +27,7 @@ from nodes.ledger.instruments.periods import periods
 from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement import tax
+from nodes.ledger.settlement.contract_calls import end_holds
 from nodes.ledger.settlement.entitlement import Income, income_account
 from nodes.ledger.settlement.frozen_amounts import freeze_coupon
 from nodes.ledger.store.kinds import COUPON, SERIES, UPCOMING, KeyOf
@@ -148,9 +149,7 @@ def pay(ctx: TxContext, body: CouponPay) -> None:
     page = list(islice(entitled, body.limit))
     is_last_page = next(entitled, None) is None
     total = sum(amount for _, amount in page)
-    check_spendable(ctx, series.issuer_account, series.currency, total, E_FUNDS)
-    if total:
-        ctx.post(series.issuer_account, series.currency, "free", -total)
+    debit_issuer(ctx, series, total)
     for account, amount in page:
         frozen, orders = income.frozen(account)
         withheld = tax.withhold(ctx, series, account, amount)
@@ -166,6 +165,17 @@ def pay(ctx: TxContext, body: CouponPay) -> None:
     if is_last_page:
         coupon = _finish_coupon(ctx, income, coupon)
     ctx.put(coupon_key(series.id, coupon.number), coupon)
+
+
+def debit_issuer(ctx: TxContext, series: Series, total: int) -> None:
+    """Take what a page of holders gets out of the issuer's account, or refuse."""
+    account, currency = series.issuer_account, series.currency
+    if ctx.rules.holders_precede_holds:
+        # Otherwise the ministry alone could stop repayments, by reserving its cash in a contract.
+        end_holds(ctx, account, currency, total - ctx.balance(account, currency).free)
+    check_spendable(ctx, account, currency, total, E_FUNDS)
+    if total:
+        ctx.post(account, currency, "free", -total)
 
 
 def coupon_key(series: str, number: int) -> KeyOf[Coupon, str, str]:

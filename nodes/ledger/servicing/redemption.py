@@ -23,7 +23,7 @@ from nodes.ledger.compliance.conditions import check_denomination, check_spendab
 from nodes.ledger.compliance.programme import release
 from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.schedule import redemption_day
-from nodes.ledger.servicing.coupons import credit, days_late
+from nodes.ledger.servicing.coupons import credit, days_late, debit_issuer
 from nodes.ledger.settlement import tax
 from nodes.ledger.settlement.contract_calls import end_holds
 from nodes.ledger.settlement.credit import repay_from_redemption
@@ -40,7 +40,6 @@ from nodes.ledger.values.bodies import Body, DealStep, Leg, Money, Name
 from nodes.ledger.values.codes import (
     E_DUP,
     E_FREE_BAL,
-    E_FUNDS,
     E_NOT_DUE,
     E_NOT_MATURE,
     E_ROLE,
@@ -74,9 +73,7 @@ def redeem(ctx: TxContext, body: Redeem) -> None:
     page = list(islice(holders, body.limit))
     is_last_page = next(holders, None) is None
     total = sum(face_owed(ctx, series, account) for account in page)
-    check_spendable(ctx, series.issuer_account, series.currency, total, E_FUNDS)
-    if total:
-        ctx.post(series.issuer_account, series.currency, "free", -total)
+    debit_issuer(ctx, series, total)
     cents = sum(_redeem_one(ctx, series, account) for account in page)
     ctx.note("paid", total)
     ctx.note("holders", len(page))

@@ -97,6 +97,6 @@ def end_holds(ctx: TxContext, account: str, asset: str, wanted: int) -> int:
 
 def tell_contracts(ctx: TxContext) -> None:
     """Tell the contracts of the holds that a transaction has ended. This comes after its handler,
-    so that no contract can get in the way of an order or a redemption."""
+    so that no contract can get in the way of an order, a coupon or a redemption."""
     for ended in notes_in(ctx.data, ENDED_HOLD, EndedHold):
         _program(ctx, ended.contract).tell_of(ctx, ended)

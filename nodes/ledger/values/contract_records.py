@@ -93,7 +93,7 @@ class DebtChange(msgspec.Struct, frozen=True, array_like=True):
 
 
 class EndedHold(msgspec.Struct, frozen=True, array_like=True):
-    """A hold that an authority's order or a redemption has ended, with what was left of it."""
+    """A hold that an order, a coupon or a redemption has ended, with what was left of it."""
 
     contract: str
     hold: int

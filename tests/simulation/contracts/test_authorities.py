@@ -1,5 +1,7 @@
 """In a whole run, contracts need the authorities' signatures, and give way to their orders."""
 
+from datetime import date
+
 import pytest
 
 import chainsim
@@ -44,5 +46,21 @@ def test_only_an_ordered_move_takes_what_a_contract_has_reserved(order, moved):
     investor = {"id": "ivy", "role": "investor", "custodian": "ash", "balance": ["1,000 USD BOND"]}
     scenario["genesis"]["parties"].append(investor)
     run = chainsim.run(scenario)
-    at_elm = [r for r in run.balances.rows() if r["account"].startswith("ivy/") and "elm" in r["account"]]
+    at_elm = [
+        r for r in run.balances.rows() if r["account"].startswith("ivy/") and "elm" in r["account"]
+    ]
     assert (run.ok, sum(row["amount_minor"] for row in at_elm)) == (True, moved)
+
+
+def test_the_ministry_cannot_stop_a_coupon_by_reserving_the_treasury():
+    scenario = market(
+        called(1, "mof", "loans.fund(name='all', price='5,000 USD')"),
+        calendar={"start": date(2027, 3, 3), "day": "10s"},
+        duration="20s",
+        workload=[{"kind": "coupons"}],
+    )
+    scenario["genesis"]["parties"][0]["balance"] = ["5,000 USD"]
+    terms = {"issue_date": date(2026, 9, 4), "maturity_date": date(2029, 9, 4)}
+    scenario["genesis"]["series"][0] |= terms
+    run = chainsim.run(scenario)
+    assert (run.ok, cash_in(run, "ash/cash")) == (True, 1_035_000)

@@ -3,6 +3,8 @@
 import pytest
 
 from nodes.ledger.conventions.terms import Tax, Terms
+from nodes.ledger.outcomes.settled_deals import settled_deals
+from nodes.ledger.values.contract_records import data_by_name
 from tests.unit.ledger.contracts.market import (
     BOND,
     REDEMPTION_DAY,
@@ -12,7 +14,7 @@ from tests.unit.ledger.contracts.market import (
     cash,
 )
 from tests.unit.ledger.samples import dvp_body
-from tests.unit.ledger.support import MILLION, money
+from tests.unit.ledger.support import MILLION, PIB, money
 
 OWNER = "exchange-a"
 TAXED = Terms(tax=Tax(account="vault/main", rate_e4=250_000))
@@ -154,4 +156,18 @@ def test_an_ordered_move_takes_holds_and_leaves_frozen_amounts():
     leg = {"source": "ali/main", "target": "ali/new", "amount": money(900 * MILLION)}
     market.ok("pvara", "FORCED_TRANSFER", "sbp", **leg, order="move")
     assert (ended(market), market.parts("ali", "PKR")) == ({hold.number: cash(200)}, (0, 0, 100))
+    assert market.alarms() == {}
+
+
+def test_the_issuers_holds_give_way_to_a_coupon_and_a_redemption():
+    market = before_maturity()
+    large, small = market.keep("mof", cash(990)), market.keep("mof", cash(10))
+    for day in (17, 18, 21):
+        market.open_day(REDEMPTION_DAY.replace(day=day))
+    market.pay_coupon(6)
+    assert ended(market) == {small.number: cash(10)}
+    receipt = market.ok("sbp", "REDEEM", series=BOND)
+    assert ended(market) == {small.number: cash(10), large.number: cash(990)}
+    deals = settled_deals(receipt.type, data_by_name(receipt.data), receipt.postings, PIB)
+    assert [(deal.kind, deal.cash) for deal in deals] == [("redemption", 100 * MILLION)] * 2
     assert market.alarms() == {}
