@@ -45,7 +45,7 @@ def market(commodity: str = "gold") -> Scenario:
     steps = (
         step(1, "sbp", "PRICE_FIX", 'date = 2026-03-02, metal = "gold", price = 4000'),
         step(
-            1, "vault", "VAULT_ATTEST", 'series = "G", bars = [{serial="b", fine_units="1.5 oz"}]'
+            1, "vault", "VAULT_ATTEST", 'series = "G", bars = [{serial="b", fine_units="1.500 G"}]'
         ),
         offer(12).replace("10000.00 USD B", "1.500 G").replace("price = 100", "price = 4000"),
         trade("1000.000001 USDC", "900.00 EUR", 3, 12),

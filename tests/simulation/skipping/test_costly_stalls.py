@@ -7,6 +7,7 @@ from chainsim.runs.build import build
 from chainsim.runs.legacy import RELEASES
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
+from tests.cases import sized
 
 pytestmark = pytest.mark.slow
 
@@ -40,7 +41,7 @@ def halted(length: str, protocol: str = "pbft") -> Scenario:
     return load_text(SCENARIO.format(protocol=protocol, length=length))
 
 
-@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.parametrize("protocol", ["pbft", *sized([], ["qbft"])])
 def test_a_costly_halt_is_skipped_with_the_results_that_0_18_simulates(protocol) -> None:
     given = halted("50m", protocol)
     fast, slow = build(given), build(given, legacy=RELEASES["0.18.0"])

@@ -197,6 +197,7 @@ def test_leftovers_go_to_the_named_custodian_and_change_no_name(move):
     assert len(final_s(run, "south", "ACCOUNT_OPEN")) == 1  # Joe has no leftovers.
 
 
+@pytest.mark.diagonal
 @pytest.mark.slow
 @pytest.mark.parametrize("move", [MOVE, BY_ORDER, BY_ORDER | {"wait": False}])
 @pytest.mark.parametrize(

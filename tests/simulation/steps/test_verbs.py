@@ -273,7 +273,7 @@ def told(text: str) -> str:
 @pytest.mark.slow
 def test_summary_names_all_who_lacked_cash():
     issues = (f'issue = "900 USD BOND", to = "{buyer}"' for buyer in ("bob", "carol"))
-    assert re.search("(bob and carol|carol and bob) lacked the cash", told(with_steps(*issues)))
+    assert "bob and carol had too little USD" in told(with_steps(*issues))
 
 
 @pytest.mark.slow

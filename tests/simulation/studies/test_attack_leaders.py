@@ -15,6 +15,7 @@ from chainsim.studies.attack.plans import AttackPlan, Planner
 from chainsim.studies.attack.values import Aim, Answer
 from chainsim.studies.attack.wording import AttackWording
 from scenarios.loader import load_text
+from tests.cases import sized
 from tests.properties.random_powers import short_queue
 from tests.simulation.studies.attacked_markets import reached_in_full_run
 
@@ -86,7 +87,7 @@ def test_the_printed_list_of_leaders_leaves_one_member_no_goal(protocol, tmp_pat
     assert after.findings.leader_remedy is None
 
 
-@PROTOCOLS
+@pytest.mark.parametrize("protocol", sized(["pbft"], ["pbft", "qbft"]))
 def test_a_sole_leader_halts_and_censors_alone_and_fails_strict(protocol, tmp_path):
     settings = SMALL | {"consensus.protocol": protocol, "consensus.leaders": ["v3"]}
     test = chainsim.attack("explore-twins", "v3", settings, out=tmp_path)

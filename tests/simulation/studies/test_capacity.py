@@ -17,6 +17,7 @@ from chainsim.studies.planning.capacity.trials import Trials
 from chainsim.studies.planning.measuring import measure
 from chainsim.studies.planning.variation import Point, RunRow
 from scenarios.schema import Scenario
+from tests.cases import sized
 from tests.simulation.studies.capacity_cases import (
     CASES,
     LIMIT_US,
@@ -53,6 +54,7 @@ def test_search_finds_the_calculated_capacity_and_it_holds_ten_times_as_long(
     assert p99_us(case.settings, found.passed.value, 10 * 2 * SECOND_US) <= LIMIT_US
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(
     ("settings", "expected"),
@@ -101,7 +103,7 @@ def test_backlog_grows_by_the_excess_over_the_capacity() -> None:
 @pytest.mark.parametrize(("rate", "grows"), [("20/s", False), ("60/s", True)])
 def test_backlog_of_random_arrivals_grows_only_above_the_capacity(rate: str, grows: bool) -> None:
     settings = (*CASES["block-size"].settings, "workload[0].arrivals=random", f"{RATE}={rate}")
-    for seed in (1, 3):
+    for seed in sized([1], [1, 3]):
         assert measure(network((*settings, f"seed={seed}")), ()).is_growing == grows
 
 

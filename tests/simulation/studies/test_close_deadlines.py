@@ -4,6 +4,7 @@ import pytest
 
 import chainsim
 from chainsim.studies.stress.screening.rows import screen_tasks
+from tests.cases import sized
 
 pytestmark = pytest.mark.slow
 
@@ -66,7 +67,7 @@ def test_leaders_that_are_down_in_a_row_need_more_slack():
     assert not is_screened("v6", "v0")
 
 
-@pytest.mark.parametrize("protocol", ["qbft", "pbft", "raft"])
+@pytest.mark.parametrize("protocol", ["qbft", *sized([], ["pbft", "raft"])])
 def test_screened_test_finds_the_failures_of_a_full_one(protocol, tmp_path):
     def failed(*, full):
         test = chainsim.stress(
