@@ -122,7 +122,6 @@ FALSE_REPLIES: Final = """
 kind = "byzantine"
 node = "v0"
 behaviour = "random-mutation"
-types = ["reply"]
 chance = 1.0
 """
 
@@ -134,6 +133,6 @@ BY_HAND: Final = {
     20: written(LOST_VIEW_CHANGES),
     21: written(SILENT),
     23: written(POWER_CUT),
-    26: written(FALSE_REPLIES, seed=3),
+    26: written(FALSE_REPLIES, seed=9),
 }
 """The reference scenarios, by mutant number."""

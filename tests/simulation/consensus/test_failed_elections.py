@@ -14,6 +14,7 @@ schema = 6
 name = "slow-disks"
 calendar.day = "20s"
 duration = "40s"
+ends_with_work = true
 validators = 3
 consensus = { protocol = "raft", signatures = "fast" }
 workload = [{ kind = "requests", arrivals = "even", rate = "1/s", start = "1s", stop = "10s" }]

@@ -20,6 +20,7 @@ schema = 6
 name = "idle"
 calendar.day = "20s"
 duration = "12s"
+ends_with_work = true
 validators = 4
 
 [consensus]

@@ -216,8 +216,8 @@ def test_steps_take_the_fields_of_rules_version_3() -> None:
     assert body("SERIES_DEFINE", f"{series}, {BOND}, {tax}").terms.tax == TAX
     offer = body(
         "OFFER_OPEN",
-        'id = "o", amount = "9000 USD B", price = 1250000.25, settlement_date = 2026-03-03, '
-        'minimum = "500 USD B", increment = "200.00 USD"',
+        'id = "o", amount = "9000 USD B", price = "1250000.25%", '
+        'settlement_date = 2026-03-03, minimum = "500 USD B", increment = "200.00 USD"',
     )
     assert offer.price_e4 == 12_500_002_500
     assert (offer.minimum, offer.increment) == (Money("B", 50_000), Money("USD", 20_000))
