@@ -77,7 +77,8 @@ class DeliveryVersusPayment(MoneyProperty):
 
     def empty(self) -> str:
         """The reason why the check had nothing to judge; empty if it had something."""
-        return "" if self.books.trade_ids else "no trade was proposed"
+        has_trades = self.books.trade_ids or self.books.counts["settled"]  # also of contracts
+        return "" if has_trades else "no trade was proposed"
 
     def held(self) -> str:
         """The summary to show if the check passed."""

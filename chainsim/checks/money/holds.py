@@ -179,6 +179,7 @@ def _trade(step: AuditStep, movement: Movement) -> Objections:
     first, second = (
         Leg(leg.source, leg.target, Money(leg.asset, leg.amount)) for leg in movement.legs
     )
+    books.counts["settled"] += 1
     yield from dvp.check_sides(books, first, second)
     yield from dvp.check_exchanges(books, first, second)
     due = _settlement_date(books, movement.settles)

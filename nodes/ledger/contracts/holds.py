@@ -24,6 +24,7 @@ from nodes.ledger.values.contract_records import (
     serial_key,
 )
 from nodes.ledger.values.records import Account
+from nodes.ledger.values.role_refusals import NoCosigner
 
 
 class Hold(msgspec.Struct, frozen=True):
@@ -75,7 +76,7 @@ def reserve(ctx: TxContext, contract: str, asset: str, amount: int, *, travels: 
         raise Refused(E_ROLE, f"the role of {sender.id} may not give assets")
     is_cosigned = _is_cosigned_for_ministry(ctx)
     if not is_cosigned:
-        check_may_trade(ctx, asset)
+        _check_not_own_debt(ctx, asset)
     conditions.check_licensed(ctx, sender.id)
     if amount < 0 or (amount == 0 and not ctx.rules.movable_rounding):
         raise Refused(E_AMOUNT, "a hold must be above zero")
@@ -89,6 +90,16 @@ def reserve(ctx: TxContext, contract: str, asset: str, amount: int, *, travels: 
         leg = MovedLeg(hold.number, account, account, asset, amount)
         ctx.note(MOVEMENT, note_of(Movement("reserve", contract, (leg,))))
     return hold
+
+
+def _check_not_own_debt(ctx: TxContext, asset: str) -> None:
+    """Refuse if the ministry would reserve its own debt, and name the remedy if there is one."""
+    try:
+        check_may_trade(ctx, asset)
+    except Refused:
+        if ctx.rules.one_payment_path:
+            raise Refused(E_ROLE, NoCosigner("sbp").detail) from None
+        raise
 
 
 def _is_cosigned_for_ministry(ctx: TxContext) -> bool:

@@ -115,10 +115,14 @@ def test_a_coupon_that_a_late_seller_passes_on_is_a_row():
     assert [row for row in rows if row[0] == "claim"] == [("claim", "on-time", 3_500)]
 
 
-def test_a_trade_that_settles_a_debt_of_delivery_is_one_row_at_its_price():
+def test_a_trade_that_settles_a_debt_of_delivery_is_that_debts_only_row():
     steps = (
         called(1, "ash", "loans.promise(name='a', to='elm', amount='1,000 USD BOND', by='5s')"),
         called(2, "elm", "loans.fund(name='a', price='950 USD')"),
         called(7, "ash", "loans.deliver(name='a', bonds='1,000 USD BOND', price='950 USD')"),
     )
-    assert rows_of(chainsim.run(market(*steps, duration="10s"))) == [("debt", "late", 95_000)]
+    for faults, outcome in (([], "late"), (["crash node=ash at=3s"], "unpaid")):
+        run = chainsim.run(market(*steps, duration="10s", faults=faults))
+        assert not [check.name for check in run.summary.checks if check.findings]
+        rows = [(r["outcome"], r["payer"], r["quantity_minor"]) for r in run.settlements.rows()]
+        assert rows == [(outcome, "ash", 100_000)]

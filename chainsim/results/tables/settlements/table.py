@@ -322,7 +322,7 @@ class SettlementLog:
             liquidity=dict(self.liquidity.peaks),
             credit=self._credit_days(requests.end_us, is_idle),
             lent=dict(self.credit.lent),
-            moves=[*self._requested.moves, *self.register.contracts.own_legs],
+            moves=[*self._requested.moves, *self.register.contracts.legs_without_row],
             opening=self._opening,
             closing=books.balances,
         )

@@ -58,9 +58,9 @@ class ContractRows:
         self._books: Final = books
         self._debts: Final[dict[int, tuple[records.Owed, Digest]]] = {}
         """By number: what is left of each open debt, and the request that opened it."""
-        self.own_legs: Final[list[Leg]] = []
-        """The transfers that contracts made between two accounts of the same party. They change
-        balances, but settle nothing between parties, so the table has no row for them."""
+        self.legs_without_row: Final[list[Leg]] = []
+        """What contracts moved, but no row shows: transfers between two accounts of the same party,
+        which settle nothing, and what was given in return for securities that were owed."""
 
     def open_debts(self) -> Iterator[Movement]:
         """Yield a row for what is left of each open debt."""
@@ -87,20 +87,25 @@ class ContractRows:
         books = self._books
         legs = [Leg(leg.source, leg.target, leg.asset, leg.amount) for leg in movement.legs]
         payer, payee = books.accounts.get(legs[0].source), books.accounts.get(legs[0].target)
-        if payer and payee and payer.owner == payee.owner and not movement.settles:
-            self.own_legs.extend(legs)
-            return []
-        if movement.kind == "trade" and legs[1].asset not in books.securities:
+        if movement.settles:
+            rows = [self._paid_part(movement.settles, legs, at_us)]
+        elif payer and payee and payer.owner == payee.owner:
+            self.legs_without_row.extend(legs)
+            rows = []
+        elif movement.kind == "trade" and legs[1].asset not in books.securities:
             rows = [self._trade(legs[0], legs[1], at_us)]
         else:  # A row's price is cash, so a trade that is paid in securities is two deliveries.
             rows = [deals.immediate(books, "transfer", leg, at_us) for leg in legs]
-        rows = [replace(row, opened_by=request, ending=_SETTLED) for row in rows]
-        if movement.settles:
-            # A trade settles a debt of cash with its payment, and one of delivery with its goods.
-            owed, _ = self._debts[movement.settles]
-            index = 0 if legs[0].asset == owed.asset else -1
-            rows[index] = self._paid_part(rows[index], movement.settles, legs[index].amount)
-        return [replace(row, reference=movement.contract, is_of_contract=True) for row in rows]
+        return [
+            replace(
+                row,
+                ending=_SETTLED,
+                opened_by=row.opened_by or request,
+                reference=movement.contract,
+                is_of_contract=True,
+            )
+            for row in rows
+        ]
 
     def _trade(self, delivery: Leg, cash: Leg, at_us: int) -> Movement:
         security = self._books.securities.get(delivery.asset)
@@ -111,14 +116,22 @@ class ContractRows:
             goods=Goods({cash.target: delivery.amount}, unit, {cash.target: delivery}),
         )
 
-    def _paid_part(self, payment: Movement, number: int, amount: int) -> Movement:
-        """Deduct ``amount`` from a debt, and turn the row of its payment into a row of the debt."""
+    def _paid_part(self, number: int, legs: list[Leg], at_us: int) -> Movement:
+        """Deduct a payment, or one leg of a trade, from a debt, and return the row of that part.
+        Like the rest of the debt, it counts in the debt's own asset."""
         owed, request = self._debts[number]
-        if amount < owed.amount:
-            self._debts[number] = replace(owed, amount=owed.amount - amount), request
+        paid = next(leg for leg in legs if leg.asset == owed.asset)
+        if paid.amount < owed.amount:
+            self._debts[number] = replace(owed, amount=owed.amount - paid.amount), request
         else:
             del self._debts[number]
-        return _as_debt(payment, owed, request)
+        in_return = [leg for leg in legs if leg is not paid]
+        if in_return and paid.asset not in self._books.securities:
+            row = self._trade(in_return[0], paid, at_us)
+        else:
+            row = deals.immediate(self._books, "transfer", paid, at_us)
+            self.legs_without_row.extend(in_return)
+        return _as_debt(row, owed, request)
 
     def _unpaid(self, owed: records.Owed, request: Digest) -> Movement:
         leg = Leg(owed.debtor, owed.creditor, owed.asset, owed.amount)

@@ -110,8 +110,8 @@ class Register:
 
     def _follow_contracts(self, receipt: Receipt, body: tx.Body | None) -> None:
         """Record what contracts did in a call, or in answer to a seizure or a redemption."""
-        own_legs = self.contracts.own_legs
-        known = len(own_legs)
+        legs_without_row = self.contracts.legs_without_row
+        known = len(legs_without_row)
         legs: list[Leg] = []
         for row in self.contracts.ended_by(receipt, self._request, self._now_us):
             self._end(row, row.ending or _SETTLED)
@@ -120,7 +120,7 @@ class Register:
                     legs.extend(row.legs(account))
                 elif row.ending == _SETTLED and (delivery := row.delivery(account)):
                     legs.append(delivery)  # ``_end`` has counted only the debt's own cash.
-        for leg in (*legs, *own_legs[known:]):
+        for leg in (*legs, *legs_without_row[known:]):
             if leg.asset in self._books.genesis.currencies:
                 self._cash.pay(*leg)
         if isinstance(body, tx.ContractCall):
