@@ -200,7 +200,9 @@ def test_added_metal_leaves_the_scenarios_own_issue_covered(issuer, at):
 
 @pytest.mark.slow
 def test_an_offer_whose_day_never_opens_is_refused_before_it_locks_cash():
-    c = cluster(scenario=BUSY.replace('"bob", role = "bank"', '"bob", role = "exchange"'))
+    # Old version: from rules 9 on, this issue settles at once, and so needs no later day.
+    market = BUSY.replace("[genesis]", "[genesis]\nrules_version = 8")
+    c = cluster(scenario=market.replace('"bob", role = "bank"', '"bob", role = "exchange"'))
     c.run_for("65s")
     with pytest.raises(WrongUse, match="never opens; raise duration"):
         c.party("ministry").issue("10 USD BOND", to="bob")
