@@ -80,6 +80,7 @@ def containers(node: Any) -> Iterator[tuple[str, object]]:
             queue.extend((f"{path}.{name}", getattr(value, name, None)) for name in names)
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize("id_", ["v1", "dealer-a"])
 def test_every_mutable_container_has_a_bound_or_an_exemption(protocol: str, id_: str) -> None:

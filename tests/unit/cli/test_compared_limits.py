@@ -10,6 +10,7 @@ from tests.unit.cli.conftest import Chainsim
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize(
     "compared", ["--validators=4,7", "--protocol=pbft,raft", "--vary=seed=1,2"]
 )

@@ -112,6 +112,7 @@ def test_seats_recomputes_yearly_downtime_for_each_kind_of_validator_set_change(
     assert then["hours_per_year"] == pytest.approx(8760 * chance)
 
 
+@pytest.mark.diagonal
 @pytest.mark.slow
 @pytest.mark.parametrize("timeout_s", [1, 8])
 @pytest.mark.parametrize(("protocol", "timeouts", "leaders"), [("pbft", 2, 1), ("qbft", 1, 4)])

@@ -40,6 +40,7 @@ def exit_code(*arguments: object) -> object:
     return end.value.code
 
 
+@pytest.mark.diagonal
 @pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
 @pytest.mark.parametrize(

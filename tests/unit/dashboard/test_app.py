@@ -113,6 +113,7 @@ def test_every_key_can_be_pressed_at_any_time(
     assert len(list(tmp_path.iterdir())) == 3
 
 
+@pytest.mark.diagonal
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "entries"),

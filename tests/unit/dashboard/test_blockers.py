@@ -33,6 +33,7 @@ def status(protocol: str, n: int, *faults: str) -> tuple[str, str]:
     return quorum, blockers.removesuffix(".")
 
 
+@pytest.mark.diagonal
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(

@@ -48,6 +48,7 @@ def test_renaming_a_base_scenario_changes_neither_generated_faults_nor_verdict()
     assert run_scenario(one).found == run_scenario(other).found
 
 
+@pytest.mark.diagonal
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["explore-base", "explore-protocol"])
 @pytest.mark.parametrize("protocol", ["qbft", "raft"])

@@ -58,6 +58,7 @@ def test_an_attack_that_needs_the_lead_acts_in_the_run_that_its_turn_adds(protoc
     assert acted >= {"equivocate", "censor", "bad-block-time", "reorder-transactions"}
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(
     ("seed", "change"), [(PERIOD // 3, READMISSION), (2 * PERIOD // 3, LEADERS_REMOVED)]

@@ -44,6 +44,7 @@ def loses_all_leaders(scenario: Scenario) -> bool:
     return bool(listed) and any(members.isdisjoint(listed) for members in sets(scenario))
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("settings", [(), ("consensus.protocol=qbft",), (VARIANT,)])
 @pytest.mark.parametrize("is_wanted", [admits_several, admits_again, loses_all_leaders])
 def test_each_succession_is_drawn_valid_and_within_the_fault_budget(is_wanted, settings):

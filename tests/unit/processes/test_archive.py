@@ -178,6 +178,7 @@ def test_a_gap_does_not_hide_forged_postings_behind_it(root, capsys) -> None:
     assert f"block {PAYMENTS} is wrong" in export(path, capsys)[1]
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("offset", [200, -20])
 @pytest.mark.parametrize("name", [str(ARCHIVE), "data/v1/blocks", "data/v1/log"])
 def test_verify_reports_a_damaged_file_even_if_another_has_its_blocks(

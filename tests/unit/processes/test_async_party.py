@@ -64,6 +64,7 @@ class CancelAtStep(trio.abc.Instrument):
                 self.scope.cancel()
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("reconnects", [False, True])
 @pytest.mark.parametrize("scenario", [SCENARIO, FIRST_RULES], ids=["latest", "rules-1"])
 async def test_a_call_that_is_cancelled_at_any_await_and_retried_pays_once(

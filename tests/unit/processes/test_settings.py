@@ -166,6 +166,7 @@ async def test_cosigners_see_durations_and_the_change_shows_in_health(
     assert broken(judged(root)) == []
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("is_in_force", [True, False])
 @pytest.mark.parametrize(("leaders", "listed"), [('["v2", "v1"]', ("v2", "v1")), ('"all"', ())])
 async def test_a_successor_network_begins_with_the_changed_settings(

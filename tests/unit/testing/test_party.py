@@ -159,6 +159,7 @@ def test_a_test_with_too_many_byzantine_validators_is_saved_loadably():
     assert saved_digest(c) == c.digest
 
 
+@pytest.mark.diagonal
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", ["crash", "isolate", "pause"])
 @pytest.mark.parametrize("length", [None, "30s"])

@@ -101,6 +101,7 @@ def test_a_failing_check_gives_no_advice_to_ignore_a_discarded_message():
         c.check("liveness", "longest outage < 0s")
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(
     "faults",
