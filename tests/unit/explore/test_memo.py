@@ -27,7 +27,7 @@ pytestmark = pytest.mark.slow
 HOSTILE = '[[faults]]\nkind = "byzantine"\nnodes = ["v0"]\nbehaviour = "stale-replay"\n'
 
 
-@pytest.mark.parametrize("strategy", ["random", "swarm"])
+@pytest.mark.parametrize("strategy", sized(["swarm"], ["random", "swarm"]))
 def test_memoised_and_plain_runs_have_equal_outcomes(strategy: str) -> None:
     for base, model, seeds in (
         (a_job().base, FaultModel(), range(sized(4, 10))),

@@ -92,6 +92,7 @@ def test_shrinking_drops_single_settings_and_leaders_of_a_change():
     ]
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize("number", [905, 906])
 def test_a_drawn_change_exposes_a_replica_that_forgets_it(number, protocol):

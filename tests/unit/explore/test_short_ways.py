@@ -40,7 +40,7 @@ def test_cpu_lookahead_changes_nothing_in_a_short_busy_run_with_crashes() -> Non
     assert short == came_to(scenario, plain=True)[0]
 
 
-@pytest.mark.parametrize("strategy", ["random", "swarm"])
+@pytest.mark.parametrize("strategy", sized(["random"], ["random", "swarm"]))
 def test_fast_and_plain_paths_agree_under_random_faults(strategy: str) -> None:
     """Many faults disable the lookahead, so the seeds go on until one has used it."""
     has_looked_ahead = False

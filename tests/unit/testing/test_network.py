@@ -37,10 +37,8 @@ async def test_a_retry_pays_once(network, scenario, cents):
 
 
 async def test_a_task_awaits_a_change_of_settings(network):
-    # Old version: under rules 11, the change must first upgrade the rules.
-    async with network(
-        scenario=MARKET.replace("[genesis]", "[genesis]\nrules_version = 11")
-    ) as net:
+    # Old version: under the rules of schema 5, the change must first upgrade them.
+    async with network(scenario=MARKET.replace("schema = 6", "schema = 5")) as net:
         with pytest.warns(ScenarioWarning, match="first upgrades"):
             assert (await net.party("v1").configure(leaders=["v2", "v3"])).ok
         assert net.primary == "v2"
