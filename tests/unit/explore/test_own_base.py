@@ -103,7 +103,8 @@ def test_a_maximum_below_the_minimum_number_of_faults_is_rejected():
     ],
 )
 def test_faults_in_the_base_scenario_reduce_how_many_more_validators_may_fail(faults, spare):
-    assert Budget(base_with(7, *faults)).spare == spare
+    base = base_with(7, *faults, settings=['cities=["islamabad"]'])
+    assert Budget(base).spare == spare
 
 
 @pytest.mark.slow
