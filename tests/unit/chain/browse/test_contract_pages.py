@@ -14,7 +14,9 @@ STEPS = (
     called(2, "fir", "book.sell(face='200 USD BOND', price=100)"),
     called(3, "elm", "book.buy(price=100.5, face='300 USD BOND')"),
     called(4, "ash", "book.sell(face='400 USD BOND', price=101)"),
-    called(5, "ash", "loans.trade_alone(bonds='100 USD BOND', price='101 USD')"),
+    called(
+        5, "ash", "loans.trade_alone(bonds='100 USD BOND', price='101 USD')", expect_code="E_ROLE"
+    ),
     called(6, "ash", "fee.send(amount='50 USD', to='elm')"),
     called(7, "ash", "loans.promise(name='a b', to='elm', amount='100 USD', by='10h')"),
     called(8, "fir", "book.sell(face='300 USD BOND', price=102)"),
@@ -28,7 +30,7 @@ def run(tmp_path_factory):
     return chainsim.run(market(*STEPS), out=tmp_path_factory.mktemp("contracts"))
 
 
-def test_each_fill_and_payment_of_a_call_is_a_row_but_a_trade_with_oneself_is_none(run):
+def test_each_fill_and_payment_of_a_call_is_a_row(run):
     assert run.ok
     rows = [row for row in run.settlements.rows() if row["reference"]]
     cents = {kind: [] for kind in ("trade", "transfer", "debt")}
