@@ -190,7 +190,8 @@ def test_a_second_after_the_close_decides_no_verdict(tmp_path):
 
 
 def test_the_page_states_the_assumed_sites_and_one_lateness(tmp_path):
-    market = MARKET.replace(', city = "east"', "")
+    # Old version: only up to schema 3 does an outage of a city assume where a validator is.
+    market = MARKET.replace(', city = "east"', "").replace("schema = 6", "schema = 3")
     test = chainsim.stress(market, [RATE], out=tmp_path, targets=["city:north"], for_="175m")
     page = test.page.read_text("utf-8")
     assert "assumed sites: 2 in North, 1 in South and 1 in Islamabad" in page
