@@ -58,7 +58,7 @@ def test_verbs_complete_and_clean_up_after_their_leader_is_killed():
     summary = summarise(scenario, result, 0)
     assert [line for line in summary.expectations if not line.ok] == []
     types = [receipt.type for block in result.chain for receipt in block.receipts]
-    assert (types.count("AUCTION_OPEN"), types.count("DVP_CANCEL")) == (1, 1)
+    assert (types.count("OFFER_OPEN"), types.count("DVP_CANCEL")) == (1, 1)
     assert summary.view_changes
 
 
