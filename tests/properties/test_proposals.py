@@ -50,9 +50,13 @@ def read(kind: str, options: dict[str, Any]) -> object:
     return meaning(load_text(source, overrides=[f"{field}={to_inline_toml(options)}"]))
 
 
+ENDS = {"ends": "inclusive"}
+"""Even a calendar with known headers must say whether its holidays include their end dates."""
+
+
 @cache
 def clean_meaning(kind: str) -> object:
-    return read(kind, renamed(CLEAN[kind][2], {}))
+    return read(kind, renamed(CLEAN[kind][2], {}) | (ENDS if kind == "calendar" else {}))
 
 
 def asked(kind: str, options: dict[str, Any]) -> dict[str, Any]:
@@ -75,6 +79,7 @@ def true_answers(text: str, names: dict[str, str]) -> dict[str, Any]:
         "names": {new: old for old, new in names.items() if old in LABELS},
         "units": {"amount": "ones", "latency": "ms"},
         "measured": "round-trip",
+        **ENDS,
     }
 
 
@@ -130,4 +135,5 @@ def test_file_with_only_unknown_headers_is_right_after_one_round_of_answers(kind
     assert mapping["meanings"] == dict.fromkeys(fields, "?")
     answers = {"meanings": {name: FIELDS.get(it, it) for name, it in fields.items()}}
     answers |= {"units": {"amount": "ones"}} if "units" in mapping else {}
-    assert read(kind, merge_options(answered(mapping), answers)) == read(kind, renamed(text, {}))
+    answers |= ENDS if kind == "calendar" else {}
+    assert read(kind, merge_options(answered(mapping), answers)) == clean_meaning(kind)

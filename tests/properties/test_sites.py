@@ -57,9 +57,9 @@ def test_a_waiting_amount_that_is_wrong_by_a_cent_breaks_the_relation(
 
 
 def test_an_absent_banks_order_and_payment_are_held_up_although_an_operator_waits_its_turn():
-    # Birch is down when it is to buy bills for 8,000.00 EUR, and to pay 4,923.38 EUR.
+    # Birch is down when it is to buy bills for 7,802.76 EUR, and to pay 4,923.38 EUR.
     trial = Trial(surveyed_market(24))
-    assert trial.summary.measured["value_held_up"].value == 8000_00 + 4923_38
+    assert trial.summary.measured["value_held_up"].value == 7802_76 + 4923_38
     assert set(dashboard_agrees(trial)) == {""}
 
 

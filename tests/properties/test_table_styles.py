@@ -104,7 +104,8 @@ def test_register_in_any_style_is_read_correctly_or_refused(
 @pytest.mark.parametrize("unit", ["PKR k", "thousand PKR", "mn of Rs"])
 def test_scale_that_follows_a_number_in_a_title_is_not_ignored(tmp_path: Path, unit: str) -> None:
     text = f"Sheet 2 {unit}\nAccount,Amount\nbank-a/a0,100\n"
-    assert doubts_the_scale(imported(tmp_path, "balances", text)[0])
+    with pytest.raises(ScenarioErrors, match="may give a scale"):
+        imported(tmp_path, "balances", text)
 
 
 def test_unit_that_follows_the_number_of_a_table_is_the_tables(tmp_path: Path) -> None:

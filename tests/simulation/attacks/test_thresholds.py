@@ -40,7 +40,8 @@ def is_sampled(attempt):
     return sized(attempt.protocol == ("pbft", "qbft")[turn], True)
 
 
-SAMPLE = [it for it in attempts(1) if it.n == 5 and is_hard(it) and is_sampled(it)]
+HARD = [attempt for attempt in attempts(1) if attempt.n == 5 and is_hard(attempt)]
+SAMPLE = [attempt for attempt in HARD if is_sampled(attempt)]
 
 
 @pytest.mark.parametrize("attempt", SAMPLE, ids=lambda attempt: "-".join(map(str, attempt)))
@@ -61,7 +62,7 @@ def test_chainsims_arithmetic_gives_the_literal_thresholds(goal):
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_a_quorum_that_is_one_too_small_lets_too_few_members_spend_twice(monkeypatch, protocol):
-    attempt = next(each for each in SAMPLE if each[:4] == ("spend-twice", protocol, 5, 2))
+    attempt = next(each for each in HARD if each[:4] == ("spend-twice", protocol, 5, 2))
     right = consensus.types.quorum_size
     monkeypatch.setattr(consensus.types, "quorum_size", lambda *given: right(*given) - 1)
     assert attempt.expected == "impossible"
@@ -70,7 +71,7 @@ def test_a_quorum_that_is_one_too_small_lets_too_few_members_spend_twice(monkeyp
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_clients_that_accept_f_replies_let_too_few_members_fake_a_payment(monkeypatch, protocol):
-    attempt = next(each for each in SAMPLE if each[:4] == ("fake", protocol, 5, 1))
+    attempt = next(each for each in HARD if each[:4] == ("fake", protocol, 5, 1))
     monkeypatch.setattr(Clients, "replies_needed", lambda _, committee: committee.weak_quorum - 1)
     assert attempt.expected == "impossible"
     assert succeeds(attempt)
