@@ -246,7 +246,7 @@ ACCOMPLICE: Final = '{kind="byzantine", node="v1", behaviour="accomplice"}'
 MISHAPS: Final = {
     "healthy": (DOWNTIME,),
     "broken rule of the user": ('expect.checks=["tests.own_checks:Never"]',),
-    "no work": ("workload=[]", "calendar={}", "duration=1s"),
+    "no work": ("workload=[]", 'calendar={day="20s"}', "duration=1s"),
     "sparse work": ('workload=[{kind="days", start="0s"}]', "calendar.hours=00:00-23:00"),
     "outage": (down("v2 v3", "13h", "18h"),),
     "late transfer": (down("v2 v3", "870m", "17h"),),

@@ -144,7 +144,7 @@ def test_a_minting_and_a_transfer_are_summed_only_as_two_settlements(run, issued
 
 def test_under_schema_6_a_run_that_stops_early_ends_at_its_duration(run):
     text = market(pay("20s", "1.00 USD"))
-    summary = run(text, "calendar.day=200s").summary
+    summary = run(text, "calendar.day=200s", "ends_with_work=false").summary
     assert summary.virtual_time_us == summary.figures["virtual_time"] == 100_000_000
     assert figure_rows(summary)["service"].startswith("uptime 92.94 % · time down 7.05 s")
 

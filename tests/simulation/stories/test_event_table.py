@@ -2,6 +2,7 @@
 
 import html
 import io
+from datetime import date
 
 import pytest
 from msgspec import UNSET
@@ -19,6 +20,7 @@ from tests.unit.cli.printed import brief, invoke, told
 pytestmark = pytest.mark.slow
 
 NAME = "<b>Elm</b> [red]&"
+REAL_DAYS = {"start": date(2027, 3, 1)}
 REFUSED = {"pay": "1 USD", "from": "ivy", "to": "ash", "expect_code": "E_FROZEN"}
 
 
@@ -30,7 +32,7 @@ def run(tmp_path_factory):
         {"at": "6s", "unfreeze": "ivy"},
         {"at": "8s", "suspend": "fir"},
         {"at": "10s", "move": "ivy", "to": "elm"},
-        schema=6,
+        calendar=REAL_DAYS,
     )
     next(party for party in scenario["genesis"]["parties"] if party["id"] == "elm")["name"] = NAME
     return chainsim.run(scenario, out=tmp_path_factory.mktemp("events"))
@@ -64,7 +66,9 @@ def test_full_summary_and_report_show_a_name_as_text(run, tmp_path):
 
 def test_many_alike_refusals_share_a_row_with_their_first_and_last_time():
     refusals = [{"at": f"{10 + second}s"} | REFUSED for second in range(MAX_ALIKE + 1)]
-    summary = chainsim.run(market({"freeze": "ivy"}, *refusals, schema=6, duration="30s")).summary
+    summary = chainsim.run(
+        market({"freeze": "ivy"}, *refusals, calendar=REAL_DAYS, duration="30s")
+    ).summary
     assert rows(summary)[-1] == (
         "00:00:10 to\n00:00:18",
         "refused payment",
