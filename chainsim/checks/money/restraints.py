@@ -43,6 +43,8 @@ UNFREEZES: Final = ("UNFREEZE", "FORCED_TRANSFER", "REDEEM")
 """Transaction types that may reduce a frozen quantity."""
 MAY_DEBIT_FROZEN: Final = ("FORCED_TRANSFER", "REDEEM")
 """Transaction types that may debit a frozen account."""
+TRADES: Final = ("DVP_SETTLE", "CONTRACT_CALL")
+"""The types in which a seller passes on a coupon whose tax was withheld earlier."""
 OWED_BY_ISSUERS: Final = ("COUPON_PAY", "REDEEM")
 OUTSIDE_THE_MARKET: Final = (*OWED_BY_ISSUERS, "FORCED_TRANSFER", "CASH_BURN", "COMMODITY_REDEEM")
 """Transaction types that may change the holdings of a barred party."""
@@ -105,7 +107,7 @@ class Restraints(MoneyProperty):
         # Tax that is withheld from a coupon is as exempt as the coupon, so leave it out.
         for income in step.income:
             series = self.books.securities[income.series].terms
-            if series.tax and not income.is_claim and income.tax:
+            if series.tax and step.receipt.type not in TRADES and income.tax:
                 changes[series.tax.account, series.currency] -= income.tax
         return changes
 
