@@ -330,8 +330,9 @@ def test_the_scenario_of_a_stored_run_gives_its_recorded_exit_code(
     if run in LONG:
         return
     code = chainsim("run", f"runs/{run}/scenario.toml", "--trace", "off").returncode
-    # An external protocol needs --exec. A limit on p99 passed an overload up to release 0.18.0.
-    changed = dict.fromkeys(EXTERNALS, 2) | {"sandbox-1-2a6bf717": 1}
+    # An external protocol needs --exec. A limit on p99 passed an overload up to release 0.18.0,
+    # and a contract that loses a hold passed in 0.20.0.
+    changed = dict.fromkeys(EXTERNALS, 2) | {"sandbox-1-2a6bf717": 1, "deposit-1-6313efcd": 3}
     assert code == changed.get(run, summary_of(run)["exit_code"])
 
 
