@@ -144,7 +144,7 @@ show        0      0      0      0      0       0      0      0      0      0
 validate    0      0      0      0      0       0      0      0      0      0
 seats       0      0      0      0      0       0      0      0      0      0
 attack      0      assets says   0      0       own    own    own    own    assets
-stress      days   assets days   days   days    days   days   days   days   assets
+stress      days   assets days   days   days    alone  alone  alone  alone  assets
 open_run()  0      3      3      130    older   3      3      70     0      3
 load()      0      0      0      0      0       0      0      0      0      0
 run()       0      3      3      0      0       3      3      error  0      3
@@ -155,7 +155,7 @@ cluster()   0      0      0      0      0       0      0      0      0      0
 seats()     0      0      0      0      0       0      0      0      0      0
 costs()     0      0      says   0      0       0      0      error  0      0
 attack()    1      assets 1      1      1       own    own    own    own    assets
-stress()    days   assets days   days   days    days   days   days   days   assets
+stress()    days   assets days   days   days    alone  alone  alone  alone  assets
 """
 """Each cell is the exit code of work that was done, or a key of ``REASONS``."""
 

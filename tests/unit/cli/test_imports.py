@@ -19,7 +19,7 @@ kind = "script"
 at = "1s"
 from = "pvara"
 tx = "FREEZE"
-body = {{ account = "bank-a/bonds", amount = "10000000 {BOND}", order = "court 7" }}
+body = {{ account = "bank-a/bonds", amount = "100000.00 PKR {BOND}", order = "court 7" }}
 [[workload.steps]]
 at = "1s"
 from = "bank-b"
@@ -124,6 +124,8 @@ def test_report_shows_a_dealer_s_name_as_text(chainsim: Chainsim) -> None:
 @pytest.mark.parametrize("command", ["validate", "run", "run --vary validators=4,5 --jobs 1"])
 def test_doubt_about_a_file_is_shown_with_its_place(chainsim: Chainsim, tmp_path: Path, command):
     (tmp_path / "t.csv").write_text("Dalam jutaan\nHolder,Amount\nbank-a,5")
-    (tmp_path / "t.toml").write_text(MARKET.replace("[genesis]", '[genesis]\nbalances = "t.csv"'))
+    # Old version: schema 5 reads a doubtful file with a warning, where schema 6 refuses it.
+    market = MARKET.replace("schema = 6", "schema = 5")
+    (tmp_path / "t.toml").write_text(market.replace("[genesis]", '[genesis]\nbalances = "t.csv"'))
     done = chainsim(*command.split(), str(tmp_path / "t.toml"))
     assert 'warning: t.csv: line 1: "Dalam jutaan" is not understood' in done.stdout + done.stderr

@@ -320,6 +320,8 @@ def _load_case(load: Load, case: PlannedOutage, *overrides: str) -> Scenario:
         raise Refused(
             f"{scenario.name} has no assets that an outage could hold up. {RUN_VARY_HINT}"
         )
+    if scenario.schedule:
+        raise Refused(f"stress needs a ledger, but in {scenario.name} the protocol ran alone")
     # A scenario may compress a business day into seconds. An outage of hours makes no sense there.
     if not has_real_days(scenario):
         problem = f'stress needs real days (calendar.day = "24h"), which {scenario.name} lacks'

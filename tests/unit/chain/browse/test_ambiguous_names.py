@@ -18,7 +18,10 @@ def chain():
     steps += [sent("ash", "ACCOUNT_OPEN", id=id_, owner="ash") for id_ in ("BILL", "1.0")]
     for reference in ("accounts", "elm", "ash#0"):
         steps.append({"pay": "1 USD", "from": "ash", "to": "elm", "reference": reference})
-    return chainsim.run(market(*steps)).chain
+    scenario = market(*steps)
+    # Old version: from rules version 9, no sender can open an account under such a name.
+    scenario["genesis"]["rules_version"] = 8
+    return chainsim.run(scenario).chain
 
 
 @pytest.mark.parametrize(

@@ -39,7 +39,7 @@ def test_the_figure_is_the_peak_of_any_token_rounded_up(limit, is_met):
     )
     run = chainsim.run(known_market(*steps, limit=limit))
     assert (run.summary.figures["share_abroad_ppm"], run.ok) == (333_334, is_met)
-    place = r"\(BILL at 2027-03-01 00:00:06\)"
+    place = r"\(BILL at 6\.03 s \(2027-03-01\)\)"
     [line] = [line for line in run.summary.expectations if "abroad" in line.name]
     assert bool(re.search(place, line.shown.got)) != is_met
     with pytest.raises(AssertionError, match=place):

@@ -33,6 +33,8 @@ def run(tmp_path_factory):
         transfer(),
         faults=[{"kind": "crash", "node": "v3", "at": "1s", "for": "1s"}],
     )
+    # Old version: from rules version 9, no account can have the id of another party.
+    scenario["genesis"]["rules_version"] = 8
     return chainsim.run(scenario, out=tmp_path_factory.mktemp("state"))
 
 
