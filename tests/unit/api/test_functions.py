@@ -71,9 +71,9 @@ def test_invalid_arguments_are_refused(call, message):
 
 def test_ignored_column_raises_a_warning(small):
     Path("r.csv").write_text("account,amount,colour\ndealer-a/cash,5000.00 PKR,red\n")
-    # Old version: schema 3 reads the file with a warning, where later ones ask about the column.
+    # Old version: schema 1 reads the file with a warning, where later ones ask about the column.
     with pytest.warns(UserWarning, match='ignored columns: "colour"'):
-        run = chainsim.run(small, {"schema": 3, "genesis.balances": Path("r.csv")})
+        run = chainsim.run(small, {"schema": 1, "genesis.balances": Path("r.csv")})
     assert [it.rows for it in run.inputs] == [1]
 
 
