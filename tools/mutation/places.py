@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 from types import FunctionType
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, cast
 
 from nodes.ledger.context import TxContext
 from nodes.ledger.request_checks.access import CO_SIGNERS
@@ -57,6 +57,7 @@ def places() -> tuple[Place, ...]:
 def _places(function: object, calls: tuple[Call, ...]) -> Iterator[Place]:
     if not isinstance(function, FunctionType) or function in DRY_RUNS:
         return
+    function = cast("FunctionType", inspect.unwrap(function))  # such as a context manager's
     module, name = function.__module__, function.__name__
     if not module.startswith("nodes.ledger") or any(it[:2] == (module, name) for it in calls):
         return

@@ -38,10 +38,6 @@ from scenarios.plan.refusal_causes import ids_named_by
 from scenarios.verbs.register import Register
 from scenarios.verbs.spec import Lane, Leftover
 
-_CHANGE_HOLDS: Final = frozenset(
-    ("CONTRACT_CALL", "FREEZE", "FORCED_TRANSFER", "COUPON_PAY", "REDEEM")
-)
-
 
 class Moves:
     """Tracks the moves in progress, and the freezes that affect them."""
@@ -68,7 +64,7 @@ class Moves:
 
     def on_block(self, block: Block) -> None:
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
-            if receipt.data and receipt.type in _CHANGE_HOLDS:
+            if receipt.data:
                 for holding, change in changes_of_holds(receipt.data):
                     self._held[holding] += change
             if self._unbooked:

@@ -10,7 +10,6 @@ can do both if the central bank (``sbp``) co-signed the call that reserved it.
 """
 
 import datetime
-from functools import partial
 from itertools import batched
 from typing import Literal, NamedTuple
 
@@ -73,12 +72,11 @@ class Spending:
     def _pay(self) -> None:
         (leg,) = self._legs
         _check_amount(leg)
-        source = conditions.verified_account(self._ctx, leg.hold.account)
         self._check_owner(leg.hold, "TRANSFER")
         lot = self._lot_of(leg)
-        check_funds = partial(self._check_funds, leg.hold)
         travels = self._has_travel_data(leg.hold)
-        payments.check_transfer(self._ctx, source, lot, check_funds, has_travel_data=travels)
+        source, held = conditions.verified_account(self._ctx, lot.source), self._left(leg.hold)
+        payments.check_transfer(self._ctx, source, lot, has_travel_data=travels, held=held)
         self._ctx.move(lot.asset, lot.amount, (lot.source, "reserved"), (lot.target, "free"))
         self._record((lot,))
 
@@ -90,7 +88,7 @@ class Spending:
         lots = self._lot_of(goods), self._lot_of(cash)
         dvp.check_agreement(ctx, *lots, {goods.to, cash.to})
         for leg, lot in zip(self._legs, lots, strict=True):
-            dvp.check_leg(ctx, lot, partial(self._check_funds, leg.hold))
+            dvp.check_leg(ctx, lot, self._left(leg.hold))
         dvp.exchange(ctx, lots)
         self._record(lots)
         return lots
@@ -113,13 +111,8 @@ class Spending:
                 raise Refused(E_ROLE, NoCosigner("sbp").detail, owner.id) from None
             raise
 
-    def _check_funds(self, hold: Hold, ctx: TxContext, lot: Lot) -> None:
-        conditions.check_not_frozen(ctx, conditions.verified_account(ctx, lot.source))
-        self._check_covered(hold, lot.amount)
-
-    def _check_covered(self, hold: Hold, amount: int) -> None:
-        if holds.left(self._ctx, self._contract, hold) < amount:
-            raise Refused(E_FUNDS, f"hold {hold.number} doesn't cover the amount", hold.owner)
+    def _left(self, hold: Hold) -> int:
+        return holds.left(self._ctx, self._contract, hold)
 
     def _has_travel_data(self, hold: Hold) -> bool:
         held = holds.entry_of(self._ctx, self._contract, hold)
@@ -127,7 +120,7 @@ class Spending:
 
     def _lot_of(self, leg: Payment) -> Lot:
         ctx, hold, source = self._ctx, leg.hold, leg.hold.account
-        if not holds.left(ctx, self._contract, hold):
+        if not self._left(hold):
             # This leg will be refused. The code is that of the account from which the owner would
             # pay now, which need not be the one that an empty hold names.
             source = holds.usual_account(ctx, hold.owner, hold.asset, leg.amount)
@@ -168,7 +161,8 @@ class Spending:
             _check_amount(leg)
             conditions.check_denomination(ctx, asset, amount)
             check_not_halted(ctx, asset)
-            self._check_covered(hold, amount)
+            if self._left(hold) < amount:
+                raise Refused(E_FUNDS, f"hold {hold.number} doesn't cover the amount", hold.owner)
             source = conditions.verified_account(ctx, hold.account)
             conditions.check_not_frozen(ctx, source)
             conditions.check_licensed(ctx, source.owner)

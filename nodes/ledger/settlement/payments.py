@@ -11,8 +11,8 @@ authority, or pledged for credit.
 """
 
 from nodes.ledger.compliance.conditions import (
-    FundsCheck,
     check_denomination,
+    check_funds,
     check_inflow,
     check_spendable,
     check_transfer_rules,
@@ -116,31 +116,28 @@ def transfer(ctx: TxContext, body: Transfer) -> None:
     if source.owner != ctx.sender.id:
         raise Refused(E_ROLE, f"{ctx.sender.id} doesn't own {source.id}")
     lot = Lot(source.id, body.target, asset, amount)
-    check_transfer(ctx, source, lot, _check_free, has_travel_data=body.travel_hash is not None)
+    check_transfer(ctx, source, lot, has_travel_data=body.travel_hash is not None)
     # One call posts both the debit and the credit, so a transfer can't change the asset's supply.
     ctx.move(asset, amount, (source.id, "free"), (body.target, "free"))
 
 
 def check_transfer(
-    ctx: TxContext, source: Account, lot: Lot, check_funds: FundsCheck, *, has_travel_data: bool
+    ctx: TxContext, source: Account, lot: Lot, *, has_travel_data: bool, held: int | None = None
 ) -> None:
     """Judge a payment out of the verified account ``source``, whether its owner sends it or a
-    contract makes it. A payment that passes is counted towards the payer's limits."""
+    contract makes it out of a hold with ``held`` left. A payment that passes is counted towards the
+    payer's limits."""
     target = verified_account(ctx, lot.target)
     # An exchange whose licence doesn't allow custody must not receive assets, even for customers.
     check_inflow(ctx, target)
     # Securities exist only in multiples of their denomination; cash can have any amount.
     check_denomination(ctx, lot.asset, lot.amount)
-    check_funds(ctx, lot)
+    # There are no overdrafts. Checking only the free part also keeps the payer from spending what
+    # it has already promised in a trade.
+    check_funds(ctx, source, lot, E_FREE_BAL, held)
     # The travel rule against money laundering: a large payment of cash between exchanges must
     # identify its payer and payee. The ledger gets only a hash, so that it stores no personal data.
     check_travel_rule(ctx, source, target, lot.asset, lot.amount, has_travel_data=has_travel_data)
     # A series can restrict who may hold and transfer it. This check also counts the amount towards
     # the payer's transfer limit, or many small transfers could get round that limit.
     check_transfer_rules(ctx, lot.asset, source, target, lot.amount)
-
-
-def _check_free(ctx: TxContext, lot: Lot) -> None:
-    """There are no overdrafts. Checking only the free part also keeps the payer from spending what
-    it has already promised in a trade."""
-    check_spendable(ctx, lot.source, lot.asset, lot.amount, E_FREE_BAL)

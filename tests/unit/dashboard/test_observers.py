@@ -153,13 +153,14 @@ def test_current_committee_is_shown_while_all_nodes_are_down() -> None:
 
 
 def test_dashboard_tracks_view_changes_separately_per_committee() -> None:
-    again = '[[faults]]\nkind = "crash"\nnode = "v0"\nat = "3500ms"\nfor = "1s"'
+    # The new committee keeps its leader, v1, and begins again at view 0.
+    again = '[[faults]]\nkind = "crash"\nnode = "v1"\nat = "3500ms"\nfor = "1s"'
     app = App(live(small(OBSERVERS, JOINS, again)), 1_000)
     until(app.run, 5_000_000)
     changes = app.run.model.view_changes
     found = [(change.committee.epoch, change.view, change.primary) for change in changes]
-    assert found == [(0, 1, "v1"), (1, 1, "v1")]
-    assert note(app, "NOW", (120, 40)).startswith("v1 leads view 1. It took over at 4.")
+    assert found == [(0, 1, "v1"), (1, 1, "v2")]
+    assert note(app, "NOW", (120, 40)).startswith("v2 leads view 1. It took over at 4.")
 
 
 def test_run_can_be_rewound_after_a_former_observer_loses_fsyncs() -> None:

@@ -141,10 +141,10 @@ NO_AMOUNTS_IN = {
     # Contracts compute in major units, and most of these are in errors for their authors.
     "contract": ("after", "amount"),
     "debts": ("debt.creditor", "due"),
-    "money": ("exact", "money", "other", "self", "self.amount"),
+    "money": ("MAX_DIGITS", "exact", "money", "other", "self", "self.amount"),
     "program": (
         *("body.method", "code.co_filename", "code.co_firstlineno", "method", "problem", "result"),
-        *("refusal.detail", "self.kind.__qualname__", "self.place_of(method)"),
+        *("refusal.detail", "self.kind.__qualname__", "self.place_of(method)", "deed", "part"),
     ),
 }
 """By module, the expressions whose names could also be those of an amount."""

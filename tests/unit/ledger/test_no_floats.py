@@ -24,7 +24,6 @@ MAY_DIVIDE = {
         "_last_period_price",
         "_last_period_yield",
     },
-    "money.py": {"__truediv__"},
     "auction_outcome.py": {"_allotments"},
     "limit_use.py": {"stated_limit", "_measure_limit"},
     "auction_report.py": {"_in_millions", "average_yield_pct"},

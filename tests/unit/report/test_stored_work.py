@@ -67,7 +67,8 @@ def drawn(observed: Observed) -> list[tuple[object, ...]]:
 def test_stored_work_equals_that_of_a_replay_and_needs_no_simulation(
     text: str, settings: tuple[str, ...], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    folder = record(tmp_path, *settings, text=text)
+    # A run that stops early may stop while the last spare reply is on its way.
+    folder = record(tmp_path, *settings, "stop_early=false", text=text)
     with monkeypatch.context() as patch:
         patch.setattr(World, "run", Mock(side_effect=AssertionError("the run was repeated")))
         stored = observed_in(folder)
