@@ -1,4 +1,4 @@
-"""What the tests of determinism share that repeat a user's code in a new Python process.
+"""Shared code for testing determinism by repeating a user's code in a new Python process.
 
 Such a process has a hash seed of its own, so it shows whether a result depends on the order of a
 set. Users' protocols and contracts are tested in this way.

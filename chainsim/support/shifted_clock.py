@@ -19,7 +19,7 @@ class ShiftedClock:
 
     def __init__(self) -> None:
         self.shift_s = 0
-        """How far the clock is ahead."""
+        """The time by which this clock is ahead of the real one."""
         self.was_read = False
         """Becomes true whenever some code reads the clock."""
         self._true_ns: Final = time.time_ns

@@ -44,7 +44,7 @@ class Reexecution(ChainProperty):
 
     @property
     def determinism(self) -> Determinism | None:
-        """What executes the blocks of a chain with contracts; None for any other chain."""
+        """The check that executes contracts' calls again; None if the chain has no contracts."""
         return self._determinism
 
     def on_block(self, record: Executed, block: Block) -> None:

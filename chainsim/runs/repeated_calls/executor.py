@@ -43,7 +43,7 @@ class Request(NamedTuple):
 
 
 class Results(NamedTuple):
-    """What one execution of a chain has given. The name of an exception stands for a result."""
+    """The results of executing a chain once. The name of an exception counts as a result."""
 
     blocks: list[bytes | str]
     """The roots of the receipts and the state after each block, up to the first exception."""

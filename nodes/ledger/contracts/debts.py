@@ -25,8 +25,8 @@ from nodes.ledger.values.records import MAX_SUPPLY
 
 MICROSECOND = datetime.timedelta(microseconds=1)
 MAX_TERM: Final = datetime.timedelta(days=5_000 * 365)
-"""How far from the chain's start a debt's due time may be. Results show it as a date, and Python's
-dates end with the year 9999."""
+"""The maximum time between the chain's start and a debt's due time. Results show a due time as a
+date, and Python's dates end with the year 9999."""
 
 
 class Debt(msgspec.Struct, frozen=True):

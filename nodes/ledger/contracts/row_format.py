@@ -19,7 +19,7 @@ from msgspec import inspect as types
 from msgspec.structs import force_setattr
 
 ENCODING_ERRORS: Final = (TypeError, ValueError, OverflowError, RecursionError)
-"""What msgspec raises for a value that has no JSON."""
+"""The exceptions that msgspec raises for a value that it can't encode as JSON."""
 _SETS: Final = (types.SetType, types.FrozenSetType)
 _CHANGEABLE: Final = (
     types.ListType,

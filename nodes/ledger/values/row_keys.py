@@ -57,7 +57,7 @@ def _part_text(part: object) -> str:
 
 
 def spelling_of(key: RowKey) -> str:
-    """What must follow a row's JSON for its valid ``key`` to read back as it is; often nothing.
+    """The suffix of a row's JSON that lets its valid ``key`` read back unchanged; often empty.
     Raises ``TypeError`` or ``ValueError`` for a key that would still read back as another value."""
     parts = [_part_spelling(part) for part in (key if type(key) is tuple else (key,))]
     return _SEPARATOR + _SEPARATOR.join(parts) if any(parts) else ""

@@ -59,8 +59,8 @@ class ContractRows:
         self._debts: Final[dict[int, tuple[records.Owed, Digest]]] = {}
         """By number: what is left of each open debt, and the request that opened it."""
         self.legs_without_row: Final[list[Leg]] = []
-        """What contracts moved, but no row shows: transfers between two accounts of the same party,
-        which settle nothing, and what was given in return for securities that were owed."""
+        """The movements of contracts that have no row. These are transfers between two accounts of
+        one party, and the other leg of a trade that settles a debt of securities."""
 
     def open_debts(self) -> Iterator[Movement]:
         """Yield a row for what is left of each open debt."""
