@@ -50,7 +50,9 @@ def run_progress_callback(
     at the simulated time ``busy_us``, by default at the end of the run.
 
     A second Ctrl-C raises ``KeyboardInterrupt`` immediately. So does a Ctrl-C before the first
-    callback, because planning the workload may take minutes and leaves nothing worth saving.
+    callback, because planning the workload may take minutes and leaves nothing worth saving. If no
+    callback follows the Ctrl-C, as while a contract's calls are repeated or the folder is written,
+    the end of the block raises ``KeyboardInterrupt``.
     """
     # `say` translates PBFT's terms, such as "view", into those of the scenario's protocol.
     in_protocol_terms, clock = known(scenario.consensus.protocol).say, clock_of(scenario)
@@ -59,7 +61,7 @@ def run_progress_callback(
     counted_ns = shown_ns  # the time at which the count ``messages`` was taken
     if output.can_redraw_progress():
         shown_ns -= REDRAW_NS  # a bar is drawn at once
-    has_begun = is_interrupted = shows_baseline = False
+    has_begun = is_interrupted = has_raised = shows_baseline = False
     total_us = busy_us or scenario.duration
 
     def on_sigint() -> None:
@@ -71,9 +73,10 @@ def run_progress_callback(
     with _with_signal_handler(SIGINT, on_sigint), progress_display(total_us) as (show, _):
 
         def watch(progress: Progress) -> None:
-            nonlocal shown_ns, counted_ns, messages, has_begun, shows_baseline
+            nonlocal shown_ns, counted_ns, messages, has_begun, has_raised, shows_baseline
             has_begun = True
             if is_interrupted:
+                has_raised = True
                 raise Interrupted
             now_ns = wall_clock.now_ns()
             if _is_of_baseline(progress) != shows_baseline:  # the counters are now another run's
@@ -88,6 +91,8 @@ def run_progress_callback(
                 show(_bar_position_us(progress, total_us), text)
 
         yield watch
+    if is_interrupted and not has_raised:
+        raise KeyboardInterrupt
 
 
 def estimating(watch: Callable[[Progress], None], run: Simulation) -> Callable[[Progress], None]:

@@ -31,6 +31,7 @@ from chainsim.results.figures.downtime.yearly import (
 from chainsim.results.figures.validators.coalitions import leaders_among, to_halt
 from chainsim.runs.assembly.setup import Setup
 from chainsim.simulation.scheduler import gc_disabled
+from chainsim.simulation.status import OnProgress
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final as Result
 from chainsim.trace.records import Reached
@@ -69,7 +70,10 @@ class Gap(NamedTuple):
 
 
 def yearly_downtime(
-    scenario: Scenario, members: Sequence[Validator], reliability: Reliability
+    scenario: Scenario,
+    members: Sequence[Validator],
+    reliability: Reliability,
+    progress: OnProgress = None,
 ) -> Downtime:
     """The expected downtime of ``members`` under the scenario's protocol and settings."""
     ids = [member.id for member in members]
@@ -79,7 +83,7 @@ def yearly_downtime(
     halt, elected = to_halt(len(ids), bound), _has_elected_leaders(scenario)
     leaders = leaders_among(scenario, ids)
     failures = leader_failures(leaders, units, halt, rotating=rotating, elected=elected)
-    gaps, problem = _measure_failover_gaps(scenario, members, failures)
+    gaps, problem = _measure_failover_gaps(scenario, members, failures, progress)
     failovers = [
         Failover(
             leaders_in_a_row=failure.in_a_row,
@@ -154,7 +158,10 @@ def _has_elected_leaders(scenario: Scenario) -> bool:
 
 @gc_disabled()  # or each probe would scan the last one; MAX_MESSAGES bounds their memory
 def _measure_failover_gaps(
-    scenario: Scenario, members: Sequence[Validator], failures: Sequence[LeaderFailure]
+    scenario: Scenario,
+    members: Sequence[Validator],
+    failures: Sequence[LeaderFailure],
+    progress: OnProgress,
 ) -> tuple[Sequence[Gap | None], str]:
     """Simulates each leader failure; returns the outages, and the reason if any is unknown."""
     if failures and len(members) > MAX_VALIDATORS:
@@ -167,7 +174,8 @@ def _measure_failover_gaps(
             first = errors.errors[0]
             where = f"{first.path}: " if first.path.startswith("consensus") else ""
             return [], f"this validator set can't be simulated: {where}{first.message}"
-        gap = measure_failover_gap(probe, MAX_MESSAGES - sum(earlier.messages for earlier in gaps))
+        messages_left = MAX_MESSAGES - sum(earlier.messages for earlier in gaps)
+        gap = measure_failover_gap(probe, messages_left, progress)
         if not gap.ended:
             # The remaining failures have more dead leaders in a row, so they take at least as long.
             least = gap._replace(us=max(known.us for known in (*gaps, gap)))
@@ -244,7 +252,7 @@ class _Probe(Setup):
         return self._memo
 
 
-def measure_failover_gap(probe: Scenario, max_messages: int) -> Gap:
+def measure_failover_gap(probe: Scenario, max_messages: int, progress: OnProgress) -> Gap:
     """Simulates a leader failure; returns the longest time in which clients got no results."""
     crash_us = probe.faults[0].at or 0
     results: list[int] = []
@@ -269,7 +277,10 @@ def measure_failover_gap(probe: Scenario, max_messages: int) -> Gap:
     def finished() -> bool:
         return resumed() or len(results) >= REQUESTS or world.traffic()[0] > max_messages
 
-    world.run(probe.duration, stop=finished)
+    try:
+        world.run(probe.duration, stop=finished, progress=progress)
+    finally:
+        setup.release_child()
     ended = resumed() or len(results) >= REQUESTS
     # Results that were in flight at the crash may arrive after it.
     times = [max((at for at in results if at <= crash_us), default=crash_us)]
@@ -278,6 +289,5 @@ def measure_failover_gap(probe: Scenario, max_messages: int) -> Gap:
         times.append(max(times[-1], world.now_us))
     longest_us = max((later - earlier for earlier, later in pairwise(times)), default=0)
     gap = Gap(longest_us, ended, world.traffic()[0])
-    setup.release_child()
     world.discard()
     return gap

@@ -1,7 +1,6 @@
 """Runs the follow-ups of a played run. Each is imported only if needed, for a quick start."""
 
 from collections.abc import Callable
-from contextlib import suppress
 from functools import partial
 
 from msgspec.structs import replace
@@ -12,7 +11,6 @@ from chainsim.runs.follow_ups.baseline import BaselineSource, may_have_stopped_c
 from chainsim.runs.follow_ups.needs import Needs
 from chainsim.runs.play import Play
 from chainsim.simulation.status import OnProgress, Progress
-from chainsim.support.exit_codes import Interrupted
 from scenarios.derived_facts import seats
 
 
@@ -22,22 +20,23 @@ def follow_up(
     """Runs the follow-ups in ``needs`` that have something to measure, and returns their results.
 
     ``tables`` are those of ``play``. ``baseline`` supplies the run without faults. Exceptions from
-    ``progress`` propagate, since a verdict without its follow-up could be a false pass.
+    ``progress`` propagate: Ctrl-C must end the command, and a verdict without its follow-up could
+    be a false pass.
     """
     scenario, followed = play.scenario, FollowUpResults()
     if "baseline" in needs:
         followed = replace(followed, baseline=baseline(play, progress))
     elif "calls" in needs and may_have_stopped_calls(tables):
         followed = replace(followed, calls=baseline(play, progress))
+    progress = progress and partial(_report_as_follow_up, progress)
     if "downtime" in needs and scenario.reliability is not None:
         from chainsim.runs.follow_ups.failover import yearly_downtime
 
-        downtime = yearly_downtime(scenario, seats(scenario), scenario.reliability)
+        downtime = yearly_downtime(scenario, seats(scenario), scenario.reliability, progress)
         followed = replace(followed, downtime=downtime)
     if play.world.KIND != "simulated":  # Real processes wouldn't behave the same again.
         return followed
 
-    progress = progress and partial(_report_as_follow_up, progress)
     if "service" in needs and (scenario.faults or scenario.network.loss):
         from chainsim.runs.follow_ups.service.probe import probe_service
 
@@ -52,8 +51,7 @@ def follow_up(
     if "bottleneck" in needs and any(load.overload_us for load in loads):
         from chainsim.runs.follow_ups.loads.bottleneck import with_bottlenecks
 
-        with suppress(Interrupted):  # No verdict depends on it.
-            loads = with_bottlenecks(scenario, loads, {}, progress)
+        loads = with_bottlenecks(scenario, loads, {}, progress)
     return replace(followed, loads=loads)
 
 

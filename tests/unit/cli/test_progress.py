@@ -128,6 +128,19 @@ def _interrupt_twice() -> None:
         os.kill(os.getpid(), signal.SIGINT)
 
 
+def test_ctrl_c_after_the_last_report_of_progress_still_ends_the_command() -> None:
+    def interrupt_late() -> None:
+        with run_progress_callback(loader.load("quick")) as show:
+            show(HERE)
+            signal.raise_signal(signal.SIGINT)
+            saved.append("folder")
+
+    saved: list[str] = []
+    with pytest.raises(KeyboardInterrupt):
+        interrupt_late()
+    assert saved == ["folder"]
+
+
 def test_ctrl_c_before_the_first_event_interrupts_immediately() -> None:
     """Planning the workload may take minutes."""
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
