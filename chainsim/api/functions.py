@@ -200,7 +200,8 @@ def stress(
     """Takes down every city and party in turn, in place of the scenario's faults. The arguments
     are the options of ``chainsim stress``; the page, the rows and a journal are saved in ``out``.
 
-    ``full=True`` and the result's ``check()`` together make the gate of ``--strict``.
+    The result's ``check()`` fails on a breached limit or a violation of safety. With ``full=True``,
+    it is the gate of ``--strict``.
 
     The result is that of ``vary``, with ``findings``, ``page`` and ``notes``.
 
@@ -227,7 +228,7 @@ def stress(
     notes: list[str] = []
     with commands.temporary_permissions():
         load = partial(loading.load, scenario, to_run=True, report=read.append)
-        job = StressJob(options, load, Path(out), say=notes.append)
+        job = StressJob(options, load, Path(out), say=notes.append, is_strict=options.full)
         issue_loader_warnings(read)
         require_importable(job.variants.scenarios.values(), jobs)
         result = partial(StressTest, job, given, notes)

@@ -7,6 +7,7 @@ running the market without consensus. Only the most important are then *confirme
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
+from functools import partial
 from hashlib import sha256
 from pathlib import Path
 from typing import Final
@@ -21,16 +22,18 @@ from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.confirmation import ScreenedRuns, confirmation_notice
 from chainsim.studies.stress.findings import preamble
 from chainsim.studies.stress.findings.analysis import Analysis
+from chainsim.studies.stress.findings.limit_notes import limit_notes, not_judged_note
 from chainsim.studies.stress.findings.notes import unchecked_runs_note
 from chainsim.studies.stress.findings.wording import section_wordings
 from chainsim.studies.stress.journal import Journal
+from chainsim.studies.stress.limits import deciding_rows
 from chainsim.studies.stress.outages.grid import Load, OutageGrid
 from chainsim.studies.stress.outages.variants import Variants, Varied
 from chainsim.studies.stress.page.sheets import stress_page
 from chainsim.studies.stress.ranking import Ranking
 from chainsim.studies.stress.runs import Progress, Runs
 from chainsim.studies.stress.selection import quoted_rows
-from chainsim.support.exit_codes import Refused
+from chainsim.support.exit_codes import ExitCode, Refused, decisive_exit_code
 from chainsim.support.output_files import to_valid_unicode, write_or_refuse
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.support import shell
@@ -86,15 +89,18 @@ class StressJob:
         progress: Progress = lambda _done, _total: None,
         preview: Callable[[Analysis, Path], None] | None = None,
         program: str = "chainsim",
+        is_strict: bool = False,
     ) -> None:
         """``load`` returns the user's scenario with a given list of overrides applied. ``say``
         shows a note. ``preview`` is called once screening is done, with the provisional analysis
-        and the path of its HTML page. ``program`` is the name of chainsim in suggested commands."""
+        and the path of its HTML page. ``program`` is the name of chainsim in suggested commands.
+        ``is_strict`` makes every check and expectation count; it needs ``options.full``."""
         _check_options(options)
         self._options: Final = options
         self._say: Final = say
         self._preview: Final = preview
         self._program: Final = program
+        self.is_strict: Final = is_strict
         grid = OutageGrid(
             lambda point: load((*options.overrides, *point)),
             options.varied,
@@ -132,7 +138,8 @@ class StressJob:
                 options.seeds,
                 say,
                 grid=grid,
-                confirms=[quoted_rows],  # also confirm each row that the report cites
+                # Also confirm each row that the report cites, or that decides a limit.
+                confirms=[quoted_rows, partial(deciding_rows, self.variants.scenarios)],
                 falls_back=True,
                 preview=self._on_screened,
             )
@@ -166,12 +173,27 @@ class StressJob:
         return self._write(self.runs.ranking(asks_screening=True))
 
     def _write(self, ranking: Ranking) -> Analysis:
-        analysis = Analysis(ranking, self.variants.scenarios)
+        analysis = Analysis(ranking, self.variants.scenarios, is_strict=self.is_strict)
         rows, extra_columns = rank_cells(analysis.ranking, self.command)
         write_or_refuse(self.folder / ROWS, as_csv(rows, None, extra_columns))
         gaps = self.gaps if ranking.is_complete else [RESUME, *self.gaps]
         write_or_refuse(self.folder / PAGE, stress_page(analysis, self.command, gaps))
         return analysis
+
+    def failing_rows(self) -> list[RunRow]:
+        """The runs whose own exit code counts. Unless the test is strict, these are only the runs
+        that violate safety."""
+        failing = [row for row in self.runs.rows if row.exit_code]
+        return [row for row in failing if self.is_strict or row.exit_code == ExitCode.SAFETY]
+
+    def exit_code(self, analysis: Analysis) -> ExitCode:
+        """The exit code of the worst run that counts, or that of a breached limit."""
+        codes = [ExitCode(row.exit_code or 0) for row in self.failing_rows()]
+        if analysis.findings.has_breach:
+            codes.append(ExitCode.EXPECTATION)
+        if not self.runs.is_complete:
+            codes.append(ExitCode.INTERRUPTED)
+        return decisive_exit_code(codes)
 
     def command(self, row: RunRow) -> str | None:
         """The command line that repeats a run; None if the scenario has no file."""
@@ -212,3 +234,13 @@ class StressTest(Variation):
         self.verdict = " ".join((*(verdicts or [first.title()]), *job.gaps))
         if gap := unchecked_runs_note(analysis.ranking):
             self.verdict += f" {gap}"
+        self.exit_code = job.exit_code(analysis)
+        limits = list(limit_notes(analysis))
+        remarks = [note.text for note in limits if note.tone != "bad"]
+        self.verdict = " ".join((self.verdict, *remarks, not_judged_note(self.findings))).rstrip()
+        if not job.is_strict:
+            unsafe = job.failing_rows()
+            self.failures = (
+                *(f"{row.title}: {line}" for row in unsafe for line in row.failures),
+                *(note.text for note in limits if note.tone == "bad"),
+            )

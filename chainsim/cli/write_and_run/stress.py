@@ -116,6 +116,9 @@ def command(
     A run must last 30 minutes beyond its outage, so a shorter scenario is lengthened. If that would
     add transactions, late outages are left out with a warning instead.
 
+    The test exits with 1 if an outage breaches one of the scenario's upper bounds on held-up, late
+    or failed value.
+
     The test's folder gets stress.html and rows.csv. --resume reads its journal.jsonl and
     starts.jsonl.
     """
@@ -127,7 +130,7 @@ def command(
     from chainsim.cli.common.progress import run_until_stopped
     from chainsim.cli.common.sweep_progress import count_progress_callback
     from chainsim.cli.write_and_run import vary as varying
-    from chainsim.cli.write_and_run.stress_view import show_findings, show_provisional
+    from chainsim.cli.write_and_run.stress_view import show_findings, show_limits, show_provisional
     from chainsim.explore.sweep.executors import LOCAL
 
     strict = strict or junit is not None  # CI must not read a report with unchecked rows
@@ -163,6 +166,7 @@ def command(
                 progress=show,
                 preview=show_provisional,
                 program=output.invocation(),
+                is_strict=strict,
             )
         if chosen.full and (
             warning := job.variants.long_run_warning(seeds, jobs, may_screen=False)
@@ -172,6 +176,7 @@ def command(
             work = partial(job.run, jobs, where, show, resume=resume, on_fallback=on_fallback)
             stop_code = run_until_stopped(work, jobs)
 
+        code = stop_code
         if job.runs.rows:
             with _suggest_resume_if_disk_full(job):
                 analysis = job.save()
@@ -189,9 +194,12 @@ def command(
                 output.write_json(head | variation_export.as_json(rows, None, extra_columns))
             else:
                 show_findings(output.console(), analysis, job.command, job.gaps)
+            show_limits(output.console(stderr=as_csv or as_json), analysis, job.command)
             say = output.note if as_csv or as_json else output.line
             say(f"The page is {job.folder / PAGE}")
-        code = varying.conclude_runs(job.runs, scenario, suites, stop_code, strict=strict)
+            if job.runs.is_complete:
+                code = job.exit_code(analysis)
+        varying.report_runs(job.runs, scenario, suites, names_failure=strict)
         if not job.runs.is_complete:
             output.note(RESUME)
         return code

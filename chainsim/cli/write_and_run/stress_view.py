@@ -22,6 +22,7 @@ from chainsim.cli.write_and_run.ranking_table import STYLES
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings import preamble
 from chainsim.studies.stress.findings.analysis import Analysis
+from chainsim.studies.stress.findings.limit_notes import limit_notes, not_judged_note
 from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.findings.statements import headline_statements
 from chainsim.studies.stress.findings.verdicts import baseline_loss_sentences, verdict_on
@@ -72,6 +73,18 @@ def show_findings(
             console.print(note.text, style=STYLES[note.tone])
         if note.example:
             console.print(f"   {command(note.example)}", soft_wrap=True)
+
+
+def show_limits(
+    console: Console, analysis: Analysis, command: Callable[[RunRow], str | None]
+) -> None:
+    """Print the verdict on each of the scenario's limits, and name its other expectations."""
+    for note in limit_notes(analysis):
+        console.print(note.text, style=STYLES[note.tone])
+        if note.example:
+            console.print(f"   {command(note.example)}", soft_wrap=True)
+    if others := not_judged_note(analysis.findings):
+        console.print(others, soft_wrap=True)
 
 
 def show_provisional(analysis: Analysis, page: Path) -> None:

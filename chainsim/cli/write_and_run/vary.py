@@ -150,24 +150,25 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
     return conclude_runs(runs, request.sources[0], suites, stop_code)
 
 
-def conclude_runs(
-    runs: Runs, name: str, suites: list[junit.Suite], stop_code: int, *, strict: bool = True
-) -> int:
-    """Adds the runs to ``suites``, says what is missing or fails, and returns the exit code of the
-    worst run. Unless ``strict``, as in a plain ``stress``, only a violation of safety counts."""
+def conclude_runs(runs: Runs, name: str, suites: list[junit.Suite], stop_code: int) -> int:
+    """Reports the runs, and returns the exit code of the worst."""
+    report_runs(runs, name, suites, names_failure=True)
+    codes = [ExitCode(row.exit_code) for row in runs.rows if row.exit_code]
+    return decisive_exit_code(codes) if runs.is_complete else stop_code
+
+
+def report_runs(runs: Runs, name: str, suites: list[junit.Suite], *, names_failure: bool) -> None:
+    """Adds the runs to ``suites``, and says what is missing and, if asked, which run fails."""
     rows = runs.rows
     is_interrupted = not runs.is_complete
     suites.append(junit.suite_of_rows(name, rows, runs.total, is_interrupted=is_interrupted))
-    if strict and (failing := [row for row in rows if row.exit_code]):
+    if names_failure and (failing := [row for row in rows if row.exit_code]):
         reason = "; ".join(failing[0].failures) or failing[0].verdict
         output.note(f"{len(failing):,} of {len(rows):,} runs fail, as {failing[0].title}: {reason}")
-    codes = [ExitCode(row.exit_code) for row in rows if row.exit_code]
-    codes = [code for code in codes if strict or code == ExitCode.SAFETY]
     if len(rows) < runs.total:
         output.note(f"Interrupted: only {len(rows):,} of {runs.total:,} runs are included.")
     elif is_interrupted:
         output.note("Interrupted: full runs have not confirmed the worst rows.")
-    return stop_code if is_interrupted else decisive_exit_code(codes)
 
 
 def _print_in_order(request: Request, rows: Sequence[RunRow], *, is_interrupted: bool) -> None:

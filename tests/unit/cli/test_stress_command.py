@@ -134,9 +134,8 @@ def test_the_logs_of_two_dates_get_no_winner_but_a_critical_target_each(chainsim
 
 
 @pytest.mark.slow
-def test_an_expectation_of_the_file_fails_only_a_strict_test(chainsim):
+def test_a_strict_test_judges_every_outage_by_an_expectation_of_the_file(chainsim):
     Path("market.toml").write_text(f"{BOUND}\n{MARKET}")
-    assert chainsim(*SMALL).returncode == 0
     assert chainsim(*SMALL, "--strict").returncode == 1
     done = chainsim(*SMALL, "--junit", "out.xml")
     assert (done.returncode, "2 of 6 runs fail" in done.stderr) == (1, True)

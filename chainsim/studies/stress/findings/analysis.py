@@ -36,12 +36,15 @@ from chainsim.studies.stress.findings.values import (
     LargestFailure,
     LargestHoldUp,
     LateFinish,
+    Limit,
+    LimitVerdict,
     Outage,
     Quorum,
     Remedy,
     Scope,
     Section,
 )
+from chainsim.studies.stress.limits import WorstCase, other_expectations, worst_cases
 from chainsim.studies.stress.outages.key_times import auction_times
 from chainsim.studies.stress.outages.targets import used_entry_nodes
 from chainsim.studies.stress.outages.variants import market_settings
@@ -63,7 +66,10 @@ from scenarios.values.units import MINUTE_US
 class Analysis:
     """Computes ``findings`` from a ranking, and gives access to the runs behind them."""
 
-    def __init__(self, ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> None:
+    def __init__(
+        self, ranking: Ranking, scenarios: Mapping[Point, Scenario], *, is_strict: bool = True
+    ) -> None:
+        """``is_strict`` says whether every expectation counts, and not just the limits on money."""
         self.scenarios: Final = scenarios
         self.scenario: Final = scenarios[ranking.rows[0].point]
         self.ranking: Final = ranking.with_names({seat.id for seat in seats(self.scenario)})
@@ -102,6 +108,8 @@ class Analysis:
             queued_without_outage=mean_queued(
                 [row.money.baseline_queued for row in baseline_rows(ranking, self.rows)]
             ),
+            limits=tuple(map(self._limit, worst_cases(scenarios, ranking))),
+            not_judged=() if is_strict else other_expectations(scenarios.values()),
         )
 
     def row(self, outage: Outage) -> RunRow:
@@ -332,6 +340,20 @@ class Analysis:
             late_us=late_us,
             finish=finish,
             outlasts_close=self._overlaps(row, overrun.close_us, overrun.close_us),
+        )
+
+    def _limit(self, case: WorstCase) -> Limit:
+        verdict: LimitVerdict = "no breach found"
+        if not case.verdict.ok:
+            verdict = "unconfirmed" if case.row.is_screened else "breached"
+        return Limit(
+            figure=case.verdict.figure,
+            wanted=case.verdict.shown.wanted,
+            settings=case.settings,
+            verdict=verdict,
+            outage=self.outage(case.row, case.asset),
+            value=case.row.value(case.verdict.figure, case.asset),
+            got=case.verdict.shown.got,
         )
 
     def _remedies(self) -> Iterator[Remedy]:

@@ -106,7 +106,7 @@ def _hold_up_statement(wording: Wording) -> Statement:
         remark = ", the worst of the tested starts"
     return Statement(
         heading,
-        wording.amount(held.value_held_up),
+        wording.largest_hold_up(held),
         _named(finding.outage, remark),
         reasons.explain_hold_up(finding),
         _wait_clause(wording, finding.outage, held),

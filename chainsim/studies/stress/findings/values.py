@@ -15,6 +15,7 @@ Amounts are in minor units of their section's asset, and lengths of time in micr
 """
 
 from datetime import datetime
+from typing import Literal
 
 import msgspec
 
@@ -24,6 +25,8 @@ from chainsim.results.values.money.setbacks import Setback
 from chainsim.results.values.money.totals import HoldUp
 from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.findings.remedies import Setting
+
+LimitVerdict = Literal["no breach found", "unconfirmed", "breached"]
 
 
 class Outage(msgspec.Struct, frozen=True, kw_only=True):
@@ -152,6 +155,24 @@ class Remedy(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the search left out starts under this setting, so that more may fail."""
 
 
+class Limit(msgspec.Struct, frozen=True, kw_only=True):
+    """The verdict on one of the scenario's upper bounds on held-up, late or failed value."""
+
+    figure: str
+    wanted: str
+    """The bound, such as ``<= 1 million PLN``."""
+    settings: Point
+    """The varied settings under which it was judged; empty if nothing is varied."""
+    verdict: LimitVerdict
+    """``unconfirmed``: an estimate breaches the limit, and no full run has checked that."""
+    outage: Outage
+    """The worst outage by this figure."""
+    value: int | None
+    """The figure in that outage, in the limit's asset; None if it is unknown."""
+    got: str
+    """That value in words, with the size of a breach."""
+
+
 class Scope(msgspec.Struct, frozen=True, kw_only=True):
     """The targets and starts that were tested under the first setting."""
 
@@ -224,3 +245,14 @@ class Findings(msgspec.Struct, frozen=True, kw_only=True):
     the samples."""
     halts_us: tuple[int, ...] = ()
     """The longest halt of each target in ``halted_by``."""
+    limits: tuple[Limit, ...] = ()
+    """For each upper bound on held-up, late or failed value, and each of the varied ``settings``:
+    its ``figure``, the bound in ``wanted``, and the worst ``outage`` with its ``value``. The
+    ``verdict`` is ``breached``, ``no breach found``, or ``unconfirmed`` after an interruption."""
+    not_judged: tuple[str, ...] = ()
+    """The scenario's other expectations; empty with ``--strict``."""
+
+    @property
+    def has_breach(self) -> bool:
+        """Whether a full run breaches one of the ``limits``."""
+        return any(limit.verdict == "breached" for limit in self.limits)

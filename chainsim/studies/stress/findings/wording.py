@@ -82,10 +82,13 @@ class Wording:
             return sentences([f"{self.figure_name} is unknown", *self._harms()])
         if worst is None:  # add the harms, or it would read as if no outage mattered
             return sentences([f"{self.no_outage} causes any {self.figure_name}", *self._harms()])
+        value = self.figure(worst)
+        if not (self.findings.is_complete or worst.at_least):  # a worse outage may be missing
+            value = f"at {'most' if self._metric.lower_is_worse else 'least'} {value}"
         if not self.findings.scope.moves_outage:
-            return f"The {self._extreme} {self.figure_name} is {self.figure(worst)}."
+            return f"The {self._extreme} {self.figure_name} is {value}."
         figure = f"{self.figure_name} is {self._extreme} in {self._outage_phrase(worst)}"
-        return sentences([f"{figure}: {self.figure(worst)}"])
+        return sentences([f"{figure}: {value}"])
 
     def shortest_wait(self) -> str:
         """The ending for "no outage holds up any money" if short waits were ignored, such as
@@ -98,7 +101,13 @@ class Wording:
     def largest_failure(self, outage: Outage) -> str:
         """Format the largest failure; with "at least" if an untried start might be worse."""
         amount = self.amount(outage.value_failed)
-        return f"at least {amount}" if self.findings.scope.beyond_budget else amount
+        is_exhaustive = self.findings.is_complete and not self.findings.scope.beyond_budget
+        return amount if is_exhaustive else f"at least {amount}"
+
+    def largest_hold_up(self, held: HoldUp) -> str:
+        """Format the largest hold-up; with "at least" if the test was interrupted."""
+        amount = self.amount(held.value_held_up)
+        return amount if self.findings.is_complete else f"at least {amount}"
 
     def _outage_phrase(self, outage: Outage) -> str:
         length_us = self.findings.scope.length_us
@@ -124,7 +133,7 @@ class Wording:
 
         The share is left out if the amount includes value from an earlier day.
         """
-        amount = self.amount(held.value_held_up)
+        amount = self.largest_hold_up(held)
         if (
             held.carried_over
             or not held.value_held_up <= held.day_value <= 100 * held.value_held_up
@@ -142,9 +151,11 @@ class Wording:
             wait = f"average wait: {mean_wait(outage)}" if held.mean_wait_us else "never settles"
             case = f"{outage.target}, {outage.when}; {wait}"
             hold_up = f"{mark_if_estimate(self.amount(held.value_held_up), outage)} ({case})"
+            if not self.findings.is_complete:
+                hold_up = f"at least {hold_up}"
         if outage := remedy.failure:
             amount = mark_if_estimate(self.amount(outage.value_failed), outage)
-            if remedy.is_beyond_budget:
+            if remedy.is_beyond_budget or not self.findings.is_complete:
                 amount = f"at least {amount}"
             failure = f"{amount} ({outage.target}, {outage.when})"
         return hold_up, failure

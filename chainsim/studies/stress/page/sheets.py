@@ -25,6 +25,7 @@ from chainsim.studies.planning.stored_story import StoredStory
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings import preamble
 from chainsim.studies.stress.findings.analysis import Analysis
+from chainsim.studies.stress.findings.limit_notes import limit_notes, not_judged_note
 from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.findings.statements import Statement, headline_statements
 from chainsim.studies.stress.findings.values import Outage
@@ -80,6 +81,8 @@ def stress_page(
         verdicts=list(preamble.remedy_verdicts(findings, money)),
         losses=lambda harm: _harm_cell(harm, money),
         notes=list(notes(ranking)),
+        limits=list(limit_notes(analysis)),
+        not_judged=not_judged_note(findings),
         gaps=list(gaps),
         auctions=method.auctions(analysis),
         design=Design(analysis.scenario, ranking.settings),
