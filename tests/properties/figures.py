@@ -375,7 +375,7 @@ def _stored_tables(tables, summary, expected, run):
     if "requests" in tables:
         yield from _request_rows(tables["requests"], expected)
     if "service" in tables:
-        periods = summary["service"]["periods"]
+        periods = summary["service"].get("combined", summary["service"])["periods"]
         wanted = [
             {name: period[name] for name in (*Period._fields, "cause")}
             | {"length_us": period["until_us"] - period["from_us"]}

@@ -132,18 +132,11 @@ def recount(folder: Path, *, borrow=True) -> Recount:
     latency, at_least, mean_us = _latency(requests)
     hours = _opening_hours(scenario, max(horizon_us, service["resumed_us"] or 0))
     figures = latency | _counts(requests) | _rates(requests, hours, end_us)
-    candidates = [(periods, service)]
-    if probe := service.get("probe"):
-        candidates.append(
-            ([Period(*map(it.get, Period._fields)) for it in probe["periods"]], probe)
-        )
-    # The run with more downtime counts: first in opening hours, and then at any time.
-    measured, stored = max(
-        candidates,
-        key=lambda it: [_service(*it, spans)["time_down"] for spans in (hours, [(0, horizon_us)])],
-    )
+    measured, stored = periods, service
+    if "combined" in service:  # The trace has only the run, and not its probe.
+        stored = service["combined"]
+        measured = [Period(*map(it.get, Period._fields)) for it in stored["periods"]]
     figures |= _service(measured, stored, hours)
-    figures["time_no_quorum"] = _service(periods, service, hours)["time_no_quorum"]
     if measured and measured[-1].state in DOWN and stored["resumed_us"] is None:
         at_least.add("time_down")
     return Recount(requests, periods, no_quorum, figures, at_least, mean_us, new_leaders)

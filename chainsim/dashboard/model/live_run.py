@@ -172,7 +172,9 @@ class LiveRun:
         """The periods so far in which clients were served, and those of overload or outage."""
         if self.result is not None:
             # The lanes show what happened in this run, so they leave out the probe.
-            return msgspec.structs.replace(self.result.service, probe=msgspec.UNSET)
+            return msgspec.structs.replace(
+                self.result.service, probe=msgspec.UNSET, combined=msgspec.UNSET
+            )
         service = self.simulation.measurement.service.read(self.now_us)
         if service.periods and self._needs_no_leader_yet(service):
             *earlier, last = service.periods

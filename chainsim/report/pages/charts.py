@@ -59,11 +59,10 @@ def waits(observed: Observed) -> Any:
     unit, unit_us = style.time_unit(longest_us)
     top = 1.4 * longest_us / unit_us  # with room for the faults' names
     drawn = style.timed(260, f"wait ({unit})", summary, y_range=(-top / 30, top), name="waits")
-    impaired, _ = summary.service.longest_impaired(style.MAX_BOXES)
+    service = summary.service.measured
+    impaired, _ = service.longest_impaired(style.MAX_BOXES)
     # The time in which the network first starts up is not shaded as an outage.
-    start_up = [
-        outage for outage in summary.service.outages() if outage.is_start_up(summary.faults)
-    ]
+    start_up = [outage for outage in service.outages() if outage.is_start_up(summary.faults)]
     impaired = [span for span in impaired if not any(span in outage.periods for outage in start_up)]
     for label, states in IMPAIRMENTS.items():
         if spans := [(span.from_us, span.until_us) for span in impaired if span.state in states]:

@@ -229,12 +229,11 @@ def _time_down(tables: Tables) -> Value:
 
 
 def _longest_outage(tables: Tables) -> Value:
-    """The longest outage of the run or of its probe; bounds on it if one is still under way."""
-    longest_us = at_most_us = 0
-    own = tables.service
-    for service in (own, own.probe) if own.probe else (own,):
-        if outages := service.outages():
-            longest_us = max(longest_us, *(outage.length_us for outage in outages))
+    """The longest outage; bounds on it if one is still under way in the run or in its probe."""
+    own, at_most_us = tables.service, 0
+    longest_us = max((outage.length_us for outage in own.measured.outages()), default=0)
+    for service in (own, own.probe or own, own.measured):
+        if (outages := service.outages()) and not outages[-1].is_over:
             at_most_us = max(at_most_us, outages[-1].length_us + _outage_left_us(tables, service))
     return _with_rest(longest_us, at_most_us) if at_most_us > longest_us else longest_us
 
@@ -244,7 +243,8 @@ def _outage_left_us(tables: Tables, service: Service) -> int:
     that is unknown. A passing outage is over with the first result in the extra time."""
     if all(outage.is_over for outage in service.outages()):
         return 0
-    if service is not tables.service or service.periods[-1].rules_out_service:
+    is_own = service.outages()[-1:] == tables.service.outages()[-1:]
+    if not is_own or service.periods[-1].rules_out_service:
         return NEVER_US
     return min(map(tables.requests.later_us, tables.requests.open), default=NEVER_US)
 
@@ -388,7 +388,7 @@ FORMULAS: Final[dict[str, Formula]] = {
     "uptime_ppm": _time_share_formula(*UP_STATES),
     "time_down": _service_formula(_time_down),
     "time_slow": _service_formula(lambda t: t.service.measured.time_us("saturated")),
-    "time_no_quorum": _service_formula(lambda t: t.service.time_us("no-quorum")),
+    "time_no_quorum": _service_formula(lambda t: t.service.measured.time_us("no-quorum")),
     "availability_ppm": _time_share_formula("serving"),
     "longest_recovery": _service_formula(_longest_outage),
     "recovery_target": lambda t: t.value_date.day_us // RECOVERIES_PER_DAY,

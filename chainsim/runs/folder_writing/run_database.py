@@ -90,7 +90,7 @@ def _write_derived_tables(path: Path, scenario: Scenario, result: RunResult) -> 
     owed = obligation_rows(tables.obligations, scenario.calendar.day, stamp)
     write_table(path, "obligations", owed)
     write_table(path, "requests", request_rows(tables, stamp))
-    write_table(path, "service", service_rows(tables.service, stamp))
+    write_table(path, "service", service_rows(tables.service.measured, stamp))
     write_table(path, "settlements", settlement_rows(tables.settlements, stamp))
     write_table(path, "liquidity", liquidity_rows(tables.settlements, result.clock))
     if tables.settlements.credit:

@@ -124,7 +124,7 @@ class MeteredRun:
             self._searched.rates(result.measures.tables) if self._searched else {}
         )
         ledger_links = list(product(meter.work, meter.work))
-        halt = result.measures.tables.service.of_network.longest_outage()
+        halt = result.measures.tables.service.measured.of_network.longest_outage()
         bottleneck = bottleneck_without_trial(self._utilisation)
         loads = result.measures.tables.loads
         # Pass on the bottleneck of the measured period, so that it isn't identified again.

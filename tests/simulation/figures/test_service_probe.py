@@ -7,6 +7,7 @@ from msgspec import UNSET
 
 import chainsim
 from chainsim.report.wording.summary.figure_texts import figure_rows
+from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.runs.follow_ups.needs import NOTHING, for_summary
@@ -185,6 +186,19 @@ def test_the_opening_says_that_the_requests_missed_an_outage():
         "A steady user would have found the service down for 4.02 s from 00:00:10; this run's "
         "requests met none of that."
     ) in brief_words(missed.summary, missed.scenario)
+
+
+def test_every_output_has_the_outages_of_an_overload_and_of_a_later_crash(tmp_path):
+    spike = 'workload = [{ kind = "transfers", rate = "60/s", start = "3s", stop = "6s" }]'
+    settings = ["duration=2m", "cpu.execute=100ms", "--limit=time down <= 14s"]
+    scenario = scenario_of("crash node=leader at=80s for=10s", traffic=spike, settings=settings)
+    run = chainsim.run(scenario, out=tmp_path)
+    service, down_us = run.summary.service, run.summary.figures["time_down"]
+    assert down_us == service.down_us + service.probe.down_us > 14 * SECOND > service.down_us
+    assert run.exit_code == 1
+    stopped = [row for row in run.service.rows() if row["state"] in OUTAGE_STATES]
+    assert sum(row["length_us"] for row in stopped) == sum(run.outages["length_us"]) == down_us
+    assert chainsim.open_run(run.folder).outages.rows() == run.outages.rows()
 
 
 def test_an_interrupted_run_has_no_probe_and_says_so():

@@ -275,8 +275,8 @@ def test_uptime_is_that_of_the_opening_hours_of_each_day_with_an_outage(market: 
         Period("no-quorum", 12_500_000, 19_500_000),
         Period("serving", 19_500_000, 20_000_000),
     )
-    service = replace(market.summary.service, periods=periods, probe=UNSET)
-    service = replace(service, probe=service)
+    service = replace(market.summary.service, periods=periods, probe=UNSET, combined=UNSET)
+    service = replace(service, probe=service, combined=service)
     second, third, *_ = key_figures(replace(market.summary, service=service))
     assert (second.text, third.text) == ("75.00 %", "50.00 %")
     assert second.label == "was the uptime on 2027-03-31, within the opening hours (09:00-15:00)"

@@ -48,7 +48,8 @@ def finality_text(summary: RunSummary) -> str:
         for figure in summary.shown("row")
         if figure.metric.row == "finality" and figure.name not in repeated
     )
-    wait, outage = summary.load.waits_us.get("earlier-steps"), summary.service.longest_outage()
+    wait = summary.load.waits_us.get("earlier-steps")
+    outage = summary.service.measured.longest_outage()
     # A step waits for the steps that it depends on, so its finality can exceed the longest outage.
     # The row explains this excess. It can't if a client was down (``service.clients``), because
     # ``wait`` then includes downtime that finality excludes.

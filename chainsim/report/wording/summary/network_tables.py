@@ -102,8 +102,8 @@ def outage_table(summary: RunSummary, limit: int) -> Table:
     at = summary.clock.at
     rows = [(at(period.from_us), seconds(period.length_us), texts[period]) for period in periods]
     notes = [f"and {plural(shorter, 'shorter period')}"] if shorter else []
-    if service is summary.service.probe:
-        notes.append("measured in a second run, in which a request was always waiting")
+    if service.periods != summary.service.periods:
+        notes.append("with the outages of a second run, in which a request was always waiting")
     note = "; ".join(notes)
     times_us = [period.from_us for period in periods]
     columns = (">from", ">for", "state and cause")

@@ -67,19 +67,24 @@ def _measure(
             inside[first].append(row)
         for rows in spanning[first:last]:
             rows.append(row)
-    service, periods = requests.service, []
+    service, periods = requests.service.measured, []
     end_us = max(service.length_us, times_us[-1])
     outages = service.outages()
     for rows, (from_us, until_us) in zip(inside, pairwise((0, *times_us, end_us)), strict=True):
         stops = [
             each for each in outages if from_us <= each.from_us + each.length_us // 2 < until_us
         ]
+        count, stopped_us = len(stops), sum(stop.length_us for stop in stops)
+        for each in service.recurring or ():  # A change of settings ends such a period.
+            if from_us <= each.period.from_us + each.period.length_us // 2 < until_us:
+                count += each.count
+                stopped_us += each.down_us(each.period.length_us)
         period = SettingsPeriod(
             from_us=from_us,
             until_us=until_us,
             waits=_waits(requests, rows),
-            stops=None if service.spans("unknown").within(from_us, until_us) else len(stops),
-            stopped_us=sum(stop.length_us for stop in stops),
+            stops=None if service.spans("unknown").within(from_us, until_us) else count,
+            stopped_us=stopped_us,
         )
         periods.append(period)
     return periods, [_waits(requests, rows) for rows in spanning]

@@ -24,14 +24,17 @@ from chainsim.results.history.request_log import RequestLog, RequestRow
 from chainsim.results.history.service.absences import Absences
 from chainsim.results.history.service.blockages import Blockages
 from chainsim.results.history.service.censors import Censors
+from chainsim.results.history.service.combining import combine
 from chainsim.results.history.service.doubling import Doubling
 from chainsim.results.history.service.expected_pace import ExpectedPace
 from chainsim.results.history.service.gaps import Gaps
 from chainsim.results.history.service.handovers import handed_by
+from chainsim.results.history.service.outage_causes import OutageCauses
 from chainsim.results.history.service.saturation import Saturation
 from chainsim.results.values.service.periods import (
     OUTAGE_STATES,
     Absence,
+    Outage,
     Period,
     Service,
     append_uncovered,
@@ -163,6 +166,22 @@ class ServiceTracker:
         if end_us - 1 in down and end_us not in self.read(end_us + 1).spans(*OUTAGE_STATES):
             return replace(service, resumed_us=end_us)
         return service
+
+    def with_probe(
+        self, service: Service, probe: Service, rows: Iterable[RequestRow], *, is_lossy: bool
+    ) -> Service:
+        """Adds the probe's service to that of the run, whose requests are ``rows``, and combines
+        their outages."""
+
+        def is_overloaded(outage: Outage) -> bool:
+            late_us = self.normal_wait.at(outage.from_us)
+            span = outage.from_us - late_us, outage.until_us
+            # On ordered links, a lost message appears as a queueing delay.
+            return self._saturation.queue(*span, late_us, links=not is_lossy) is not None
+
+        causes = OutageCauses(self._history.faults, rows, is_lossy=is_lossy)
+        combined = combine(service, probe, causes, is_overloaded)
+        return replace(service, probe=probe, combined=combined)
 
     def _relabel_first_election(self, periods: list[Period]) -> list[Period]:
         """Relabel the wait for the first leader's election as serving. A real network would elect

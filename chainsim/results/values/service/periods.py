@@ -6,8 +6,8 @@ time in which only one client had no service, for example because its *entry nod
 it sends, had failed. Uptime and the summary's sentences on outages come from these values.
 
 Most outages show only while a request waits. So a simulated run with faults is followed by a
-*probe*: the same network and faults, with a request always waiting. ``Service.measured`` picks the
-periods from which uptime is computed.
+*probe*: the same network and faults, with a request always waiting. ``Service.measured`` has the
+outages of both, each stop once, and is the source of every figure and sentence about them.
 
 Validators double their time-out after each failed leader change. So an outage can outlast its fault
 while they wait for a *doubled time-out*; such a period has ``reason.timeout_us``.
@@ -312,7 +312,8 @@ class Service(msgspec.Struct, frozen=True, dict=True):
     """A run's availability: consecutive periods of service or outage, from time 0."""
 
     periods: tuple[Period, ...] = ()
-    """The service periods. ``reason`` has the ``cause`` as data: ``kind``, ``nodes``, the indexes
+    """The periods that the run's own requests met; to count outages, read ``combined`` if it is
+    set. ``reason`` has the ``cause`` as data: ``kind``, ``nodes``, the indexes
     of ``faults`` and ``ended_by``. If a doubled time-out prolonged an outage, it also has
     ``timeout_us``, and in ``cap`` any setting that would have helped. ``handed_by`` is
     ``validators`` or ``settings`` if their change gave the lead to a validator that was out."""
@@ -336,31 +337,37 @@ class Service(msgspec.Struct, frozen=True, dict=True):
     lengthened_from_us: int | msgspec.UnsetType = msgspec.UNSET
     """The scenario's own duration, if the periods go beyond it because of ``--fault``."""
     recurring: tuple[Recurring, ...] | msgspec.UnsetType = msgspec.UNSET
-    """Only in ``probe``: the times in which outages kept recurring, and which ``periods`` lists as
-    serving. Each has its ``period`` with the outages' state and cause, their mean length
-    ``outage_us``, and their mean interval ``every_us``. Totals and shares include them."""
+    """Only in ``probe`` and ``combined``: the times in which outages kept recurring, and which
+    ``periods`` lists as serving. Each has its ``period`` with the outages' state and cause,
+    their mean length ``outage_us``, and their mean interval ``every_us``. Totals and shares include
+    them."""
     probe: Service | msgspec.UnsetType = msgspec.UNSET
-    """The service under the same faults with a request always waiting, in the same form. The
-    figures of service come from it if it has more downtime. Unset without faults, for real nodes
-    and for interrupted runs. Up to release 0.19.0, it is unset."""
+    """The service under the same faults with a request always waiting, in the same form. Unset
+    without faults, for real nodes and for interrupted runs. Up to release 0.19.0, it is unset."""
+    combined: Service | msgspec.UnsetType = msgspec.UNSET
+    """The run's one list of outages, in the same form: those of ``periods`` and of ``probe``, each
+    stop once. The figures of service come from it. Unset without ``probe``. Up to release 0.20.0,
+    it is unset."""
 
     @cached_property
     def measured(self) -> Service:
-        """The service from which uptime and time down come: the probe's, unless the run's own
-        requests met at least as much downtime."""
-        if not self.probe:
-            return self
-        # Outages while the market is closed decide only between equals.
+        """The service with the run's one list of outages."""
+        if self.combined or not self.probe:
+            return self.combined or self
+        # A summary of release 0.20.0 has the figures of the simulation with more downtime.
         return max(self, self.probe, key=lambda each: (each.time_us(*OUTAGE_STATES), each.down_us))
 
     @cached_property
     def of_longest_outage(self) -> Service:
-        """The run's service or the probe's, whichever has the longer outage."""
+        """``measured``, except in a summary of release 0.20.0. That took its longest outage, and
+        so its verdict, from the run or from the probe, whichever had the longer one."""
+        if self.combined or not self.probe:
+            return self.measured
 
         def longest_us(service: Service) -> int:
             return max((outage.length_us for outage in service.outages()), default=0)
 
-        return max(self, self.probe, key=longest_us) if self.probe else self
+        return max(self, self.probe, key=longest_us)
 
     @property
     def down_us(self) -> int:
@@ -378,9 +385,8 @@ class Service(msgspec.Struct, frozen=True, dict=True):
 
     @property
     def has_missed_outages(self) -> bool:
-        """Whether the run's own requests met clearly less downtime than the probe."""
-        own_us, missed_us = self.down_us, self.measured.down_us - self.down_us
-        return missed_us > 0 and (not own_us or missed_us >= max(BRIEF_US, own_us // 10))
+        """Whether the run's own requests met clearly less downtime than was measured."""
+        return is_clearly_longer(self.measured.down_us, self.down_us)
 
     @property
     def length_us(self) -> int:
@@ -532,6 +538,13 @@ class Service(msgspec.Struct, frozen=True, dict=True):
             is_closed = from_us < until_us and not self.counted_us(from_us, until_us)
             if state:
                 yield "closed" if is_closed and state == "serving" else state
+
+
+def is_clearly_longer(down_us: int, other_us: int) -> bool:
+    """Whether one time without service exceeds another by more than the timing of requests
+    explains."""
+    excess_us = down_us - other_us
+    return excess_us > 0 and (not other_us or excess_us >= max(BRIEF_US, other_us // 10))
 
 
 def overlay(below: Iterable[Period], above: Sequence[Period]) -> list[Period]:
