@@ -12,7 +12,7 @@ Old summaries must still load. "Unset up to release X" means that those releases
 """
 
 import datetime
-from typing import Literal
+from typing import Final, Literal
 
 import msgspec
 from msgspec.structs import replace
@@ -27,12 +27,17 @@ from chainsim.results.values.work import Wait
 from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.outcomes.custody import Custody
 from nodes.ledger.values.codes import OK
+from scenarios.values.units import HOUR_US, SECOND_US
 
 OrderFate = Literal["unsent", "lifted", "other"]
 """Why an order let value escape: it was never sent, or was lifted before the value settled."""
 Completion = Literal["missed", "unknown", "apart", "complete"]
 """Whether all business settled on the days on which service stopped, worst first. ``apart`` means
 that it did, apart from settlements that also fail or are late without the faults."""
+
+MISSED_RESUMPTION_US: Final = 2 * HOUR_US + 30 * SECOND_US
+"""The length from which a disruption misses the objective that operations resume within two hours.
+Lengths are rounded to the minute."""
 
 
 class UnplannedPayment(msgspec.Struct, frozen=True, order=True):
@@ -170,6 +175,25 @@ class Unserved(msgspec.Struct, frozen=True, kw_only=True):
     """Whether some of that business had no result at the end."""
 
 
+class OperatorAbsence(msgspec.Struct, frozen=True):
+    """An absence of the central bank for which a settlement or a day's opening waited."""
+
+    party: str
+    from_us: int
+    until_us: int
+    is_over: bool
+    """False if the run ends in it."""
+
+    @property
+    def length_us(self) -> int:
+        return self.until_us - self.from_us
+
+    @property
+    def is_too_long(self) -> bool:
+        """Whether it misses the objective that operations resume within two hours."""
+        return self.length_us >= MISSED_RESUMPTION_US
+
+
 class HeldBack(msgspec.Struct, frozen=True, kw_only=True):
     """A step that the simulator held back until another party's delayed step was executed.
 
@@ -299,6 +323,10 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """Set only if the tokens' market value exceeded the cap on issuance."""
     peak_abroad: PeakAbroad | msgspec.UnsetType = msgspec.UNSET
     """The token and time of the figure ``share abroad``; unset if nothing was held abroad."""
+    operator_absences: tuple[OperatorAbsence, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The central bank's absences for which a settlement or a day's opening waited, each with
+    ``party``, ``from_us``, ``until_us`` and ``is_over``. Unset if there is none, and up to release
+    0.20.0."""
 
     @property
     def all_acts(self) -> tuple[Act, ...]:

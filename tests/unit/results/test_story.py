@@ -205,12 +205,40 @@ def test_a_failed_bound_gives_the_margin_that_rounding_hides():
     ]
 
 
+@pytest.mark.parametrize(
+    ("at", "length", "end", "is_met"),
+    [
+        ("11:00", "3h", "20:00", False),  # Its payment is due at 12:00.
+        ("00:00", "4h", "20:00", False),  # The day opens late.
+        ("11:00", "9h", "13:30", False),
+        ("11:00", "2h", "20:00", None),  # Service never stopped, so there is no objective.
+        ("12:30", "3h", "20:00", None),  # Nothing waits.
+    ],
+)
+def test_a_long_absence_of_the_central_bank_misses_the_objective_if_business_waits_for_it(
+    at, length, end, is_met
+):
+    summary = run(
+        "faults[0].node=cb",
+        f"faults[0].at=2027-03-11T{at}:00",
+        f"faults[0].for={length}",
+        f"duration=2027-03-11T{end}:00",
+        'workload[1].steps=[{at=2027-03-11T12:00:00, from="cb", tx="CASH_MINT", '
+        'body={account="alder/a", amount="5.00 EUR"}}]',
+    )
+    objectives = recovery(summary).objectives
+    assert [objective.is_met for objective in objectives[:1]] == ([] if is_met is None else [False])
+
+
 def test_the_close_of_a_day_that_was_never_opened_is_no_resumption():
     fault = {"kind": "crash", "node": "cb", "at": "2027-05-03T16:00:00", "for": "100h"}
     run = chainsim.run(AUCTION, {"faults": [fault], "duration": "2027-05-04T20:00:00"})
     facts = recovery(run.summary)
     assert (facts.unopened_days, facts.resumed_in_time) == (1, False)
-    assert facts.objectives[0].remark == "the stop lasted at least 10 h 30 min"
+    assert facts.objectives[0].remark == (
+        "the central bank was absent for at least 28 h, and business waited for it; "
+        "the stop lasted at least 10 h 30 min"
+    )
     assert "stalled the business day 2027-05-04 was not opened |" in told(run.summary)
 
 

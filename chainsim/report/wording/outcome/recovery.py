@@ -3,7 +3,8 @@ Market Infrastructures (PFMI; CPSS-IOSCO, 2012), for the run's summary.
 
 Key consideration 6 asks that operations can resume within two hours of a disruption, and that
 settlement can be completed by the end of its day. One run can miss them, but can't show compliance.
-Both objectives are about the network, so they apply only if its service stopped.
+They apply if the network's service stopped, or if the central bank was absent for over two hours,
+and a settlement or a day's opening waited for it.
 
 A run has *real days* if a business day takes 24 hours of virtual time, and is not compressed.
 """
@@ -14,15 +15,13 @@ import msgspec
 
 from chainsim.report.wording.outcome.concerns import closed_hours_clause
 from chainsim.results.figures.legacy import legacy_completion
+from chainsim.results.values.highlights import MISSED_RESUMPTION_US, OperatorAbsence
 from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.service.periods import OUTAGE_STATES, Outage, Period, Service, State
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.quantities import long_duration
-from scenarios.values.units import HOUR_US, MINUTE_US, SECOND_US
+from scenarios.values.units import MINUTE_US, SECOND_US
 
-RESUMPTION_US: Final = 2 * HOUR_US
-_HALF_MINUTE_US: Final = 30 * SECOND_US
-"""Outages are rounded to the minute, so one may exceed the two hours by less than this."""
 _RESTORED: Final = {
     "repair": "once the fault had ended",
     "restart": "after the restart",
@@ -72,8 +71,8 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     """False if the state of the service is unknown for a part of the run."""
     has_real_days: bool = False
     resumed_in_time: bool | None = None
-    """Whether every outage ended within two hours, to the nearest minute. None if that is unknown:
-    the run ends less than two hours into an outage, or traces are missing."""
+    """Whether every outage and ``absence`` ended within two hours, to the nearest minute. None if
+    that is unknown: the run ends less than two hours into one, or traces are missing."""
     completed: bool | None = None
     """Whether everything that was due on the days of the outages settled on time. None if that is
     unknown: settlements are still open, nothing was due, the run was interrupted, or the data comes
@@ -89,6 +88,9 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     """Whether all that was due has settled, though perhaps late."""
     is_extended: bool = False
     """Whether a business day was kept open after its regular close."""
+    absence: OperatorAbsence | None = None
+    """The central bank's longest absence for which a settlement or a day's opening waited, if it
+    lasted over two hours; or else one that has not ended."""
 
     @property
     def is_routine(self) -> bool:
@@ -108,13 +110,23 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
         return f"{_RESTORED[self.restored_by]}, recovery took {length}"
 
     @property
+    def absence_clause(self) -> str:
+        """A clause on the ``absence``; empty if there is none."""
+        if self.absence is None:
+            return ""
+        bound = "" if self.absence.is_over else "at least "
+        length = long_duration(self.absence.length_us)
+        return f"the central bank was absent for {bound}{length}, and business waited for it"
+
+    @property
     def objectives(self) -> tuple[Objective, ...]:
-        """The two objectives; none unless service stopped in a run with real days."""
-        if not (self.outages and self.has_real_days):
+        """The two objectives; none unless operations were disrupted in a run with real days."""
+        if not (self.has_real_days and (self.outages or self.resumed_in_time is False)):
             return ()
         bound = "" if self.is_over else "at least "
         stop = f"the stop lasted {bound}{long_duration(self.longest_us)}"
-        margin = "; ".join(filter(None, (stop, self.after_fault)))
+        of_network = (stop, self.after_fault) if self.outages else ()
+        margin = "; ".join(filter(None, (self.absence_clause, *of_network)))
         scope = ""
         if self.completed and self.has_other_breaches:
             scope = "apart from what failed or was late for other reasons"
@@ -161,10 +173,13 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     # The number of view changes after which the same validator led again.
     leader_kept = (summary.highlights and summary.highlights.leader_kept) or 0
     has_plan = bool(money.totals) and money.source == "plan"
+    absence = _decisive_absence(summary)
+    is_absent_too_long = absence is not None and absence.is_too_long
+    is_judged = summary.clock.is_real and (outages or is_absent_too_long)
 
     def verdict(*, is_missed: bool, is_known: bool) -> bool | None:
         """Returns whether an objective is met; None if the run doesn't show that."""
-        is_decided = summary.clock.is_real and outages and (is_missed or (is_known and is_sound))
+        is_decided = is_judged and (is_missed or (is_known and is_sound))
         return not is_missed if is_decided else None
 
     return Recovery(
@@ -187,8 +202,8 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         is_observed=is_observed,
         has_real_days=summary.clock.is_real,
         resumed_in_time=verdict(
-            is_missed=longest_us >= RESUMPTION_US + _HALF_MINUTE_US,
-            is_known=is_observed and is_over,
+            is_missed=longest_us >= MISSED_RESUMPTION_US or is_absent_too_long,
+            is_known=is_observed and is_over and absence is None,
         ),
         completed=verdict(
             is_missed=completion == "missed" and not summary.is_cut_short,
@@ -199,7 +214,15 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         is_only_unsold=money.is_only_unsold,
         is_only_late=is_sound and has_plan and not (money.count("failed") or money.count("open")),
         is_extended="extended" in outcome.concerns,
+        absence=absence,
     )
+
+
+def _decisive_absence(summary: RunSummary) -> OperatorAbsence | None:
+    """Returns ``Recovery.absence``."""
+    absences = (summary.highlights and summary.highlights.operator_absences) or ()
+    decisive = (each for each in absences if each.is_too_long or not each.is_over)
+    return max(decisive, key=lambda absence: absence.length_us, default=None)
 
 
 def interruptions(summary: RunSummary, service: Service | None = None) -> list[Outage]:

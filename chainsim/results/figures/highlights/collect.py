@@ -15,6 +15,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.figures.highlights.acts import notable_acts_of
+from chainsim.results.figures.highlights.operator_absences import awaited_absences
 from chainsim.results.figures.highlights.order_fates import order_fate
 from chainsim.results.figures.highlights.permissions import (
     LicenceChanges,
@@ -49,6 +50,7 @@ from chainsim.results.values.highlights import (
     LicenceChange,
     Move,
     OpenRequest,
+    OperatorAbsence,
     Tally,
 )
 from chainsim.results.values.money.clock import BusinessClock
@@ -91,7 +93,8 @@ def highlights_of(result: RunResult) -> Highlights:
         for move in history.moves
     )
     fates = (order_fate(escape, steps, table) for escape in result.money.escapes or ())
-    completion, omits_blocked = _judge_completion(result)
+    absences = tuple(awaited_absences(requests, table))
+    completion, omits_blocked = _judge_completion(result, absences)
     licence_changes = _licence_changes(result)
     changes = measured_settings_changes(result.measures.tables)
     return Highlights(
@@ -133,6 +136,7 @@ def highlights_of(result: RunResult) -> Highlights:
         settings_changes=tuple(changes) or UNSET,
         above_cap=result.above_cap or UNSET,
         peak_abroad=result.peak_abroad or UNSET,
+        operator_absences=absences or UNSET,
     )
 
 
@@ -340,8 +344,11 @@ def _custody(
     return custody_by_firm(table.parties, table.accounts, amounts, total)
 
 
-def _judge_completion(result: RunResult) -> tuple[Completion, bool]:
-    """Judges whether the settlements due on days with outages were completed.
+def _judge_completion(
+    result: RunResult, absences: Sequence[OperatorAbsence]
+) -> tuple[Completion, bool]:
+    """Judges whether the settlements due on days with outages were completed. An absence of the
+    central bank that is too long counts as an outage.
 
     Those that an authority's order blocked are left out; the second result says if there are any.
     """
@@ -349,8 +356,11 @@ def _judge_completion(result: RunResult) -> tuple[Completion, bool]:
         return "unknown", False
     table = result.measures.tables.settlements
     stopped = result.service.spans(*OUTAGE_STATES)
-    outages = (*stopped, *_absences_of_opener(result.measures.tables.requests, stopped))
-    days = Spans.merged(_extend_to_business_days(table.clock, *outage) for outage in outages)
+    of_opener = tuple(_absences_of_opener(result.measures.tables.requests, stopped))
+    stopped |= Spans.merged((each.from_us, each.until_us) for each in absences if each.is_too_long)
+    days = Spans.merged(
+        _extend_to_business_days(table.clock, *outage) for outage in (*stopped, *of_opener)
+    )
     verdicts: set[Completion] = {"complete"}
     omits_blocked = False
     for row in table.rows:

@@ -146,12 +146,13 @@ def _cases(analysis: Analysis, sheets: Sequence[Sheet]) -> Iterator[Case]:
 def _recoveries(rows: Sequence[RunRow]) -> list[Recovery]:
     """The recovery of each full run in which the ledger stopped."""
     stories = [row.money.story for row in rows]
-    return [story.recovery for story in stories if story and story.recovery.objectives]
+    recoveries = (story.recovery for story in stories if story)
+    return [recovery for recovery in recoveries if recovery.outages and recovery.objectives]
 
 
 def _describe_recovery_times(recoveries: Sequence[Recovery]) -> str:
-    """Return sentences on the longest stop of the ledger, and on its slowest recovery after a
-    fault.
+    """Return sentences on the longest stop of the ledger, on its slowest recovery after a fault,
+    and on the central bank's absence if there is only one run.
 
     They don't say whether the usual objective of recovering within two hours was met. That would
     only reflect the length of outage that the test assumed.
@@ -163,4 +164,6 @@ def _describe_recovery_times(recoveries: Sequence[Recovery]) -> str:
     recovery = slowest.after_fault
     if recovery and recoveries[1:]:
         recovery += " in the slowest case"
-    return sentences([f"{stop} lasted {at_least}{long_duration(longest.longest_us)}", recovery])
+    length = f"{stop} lasted {at_least}{long_duration(longest.longest_us)}"
+    absence = "" if recoveries[1:] else longest.absence_clause
+    return sentences([length if longest.outages else "", recovery, absence])
