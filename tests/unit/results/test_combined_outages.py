@@ -81,9 +81,13 @@ def test_a_fault_does_not_explain_a_stop_once_a_later_request_was_served():
     assert times_s(result) == [(20, 24), (150, 153)]
 
 
-def test_one_late_stop_stands_for_all_the_crashes_that_it_noticed():
-    run, probe = service(stop(60, 69, 0)), service(stop(10, 14, 0), stop(30, 34, 1))
-    assert times_s(combined(run, probe, fault(0, 10), fault(1, 30))) == [(60, 69)]
+@pytest.mark.parametrize(
+    ("until_s", "listed"),
+    [(69, [(60, 69)]), (66, [(30, 32), (60, 66)]), (63, [(10, 14), (30, 34)])],
+)
+def test_one_late_stop_stands_for_all_the_crashes_that_it_noticed(until_s, listed):
+    run, probe = service(stop(60, until_s, 0)), service(stop(10, 14, 0), stop(30, 34, 1))
+    assert times_s(combined(run, probe, fault(0, 10), fault(1, 30))) == listed
 
 
 @pytest.mark.parametrize("second", [0, 1], ids=["repeated", "another"])
@@ -104,7 +108,7 @@ def test_lossy_links_count_once_and_overlap_with_an_overload_once():
     overload = stop(100, 112)
     run, probe = service(stop(5, 7), overload), service(stop(20, 23), stop(110, 114))
     result = combined(run, probe, overloads=[overload], is_lossy=True)
-    assert times_s(result) == [(20, 23), (100, 114)]
+    assert times_s(result) == [(20, 23), (100, 112), (112, 114)]
 
 
 def test_a_stop_that_requests_met_stays_the_longest_among_the_probes_many():

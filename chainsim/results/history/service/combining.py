@@ -8,11 +8,11 @@ and their sum would count most stops twice. The rules are:
    overlap, become one.
 2. Each group counts once: with the outages of the run or of the probe, whichever were longer in
    all. A crash that an idle run notices a minute late is therefore one stop.
-3. The choice never hides the longest stop of a group.
+3. The choice doesn't hide a group's longest stop, which then takes the place of chosen outages.
 4. The run's other outages, such as those of an overload, are added. Overlapping time counts once.
 """
 
-from bisect import bisect_left, bisect_right
+from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from operator import attrgetter, gt
@@ -26,7 +26,6 @@ from chainsim.results.values.service.periods import (
     Period,
     Recurring,
     Service,
-    append_uncovered,
     is_clearly_longer,
     overlay,
     uncovered,
@@ -68,25 +67,25 @@ def combine(
     groups, added = _group_by_cause(run, probe, causes, is_overloaded)
     slow = [period for period in run.periods if period.state == "saturated"]
     chosen = _Outages([*added])
+    # Time that is down in any case, or that the run shows to be only slow, must not decide.
     free, estimated = ~_spans(added), ~(_spans(added) | run.spans("saturated"))
     for group in groups:
-        # Time that counts in any case must not decide the choice.
+        run_us = _down_us(group.run, run, free, estimated)
         probe_us = _down_us(group.probe, run, free, estimated)
-        # A stop that requests really met is never shortened, whereas the probe's is only a model.
-        if _down_us(group.run, run, free, estimated) >= probe_us:
+        # A limit must hold for the longest stop that real requests met, to the microsecond. The
+        # probe's is kept only if the timing of its requests doesn't explain the difference.
+        if run_us >= probe_us:
             chosen.extend(_with_longest(group.run, group.probe, run, is_clearly_longer))
         else:
             chosen.extend(_with_longest(group.probe, group.run, run, gt))
 
-    outages = sorted(chosen.listed, key=attrgetter("from_us"))
-    down = append_uncovered([], (period for outage in outages for period in outage.periods))
-    impaired = overlay(slow, down)
+    impaired = overlay(slow, _periods_without_overlap(chosen.listed))
     recurring = [
         replace(each, period=part)
         for each in sorted(chosen.recurring, key=attrgetter("period.from_us"))
         for part in uncovered([each.period], impaired)
     ]
-    last = [outage for outage in outages if outage.periods[-1].until_us == run.length_us]
+    last = [outage for outage in chosen.listed if outage.periods[-1].until_us == run.length_us]
     is_over = all(outage.is_over for outage in last)
     return Service(
         periods=tuple(overlay([Period("serving", 0, run.length_us)], impaired)),
@@ -163,26 +162,41 @@ def _with_longest(
     if stop is None or not is_longer(stop.length_us, longest.length_us if longest else 0):
         return chosen
     overlapping = [outage for outage in chosen.listed if _overlap(outage, stop)]
-    is_sampled = any(_overlap(each.period, stop) for each in chosen.recurring)
-    # The stop replaces the outage that is the same stop, unless it is one among many.
+    is_among_many = overlapping[1:] or any(_overlap(each.period, stop) for each in chosen.recurring)
     same = overlapping[0] if overlapping else longest
-    if same and (is_sampled or overlapping[1:] or _open_us(same, run) > _open_us(stop, run)):
-        same = None
-    others = (outage for outage in chosen.listed if outage is not same)
-    return _Outages([stop, *_apart_from(stop, others)], chosen.recurring)
+    others = chosen.listed
+    if same and not is_among_many and (excess_us := _open_us(stop, run) - _open_us(same, run)) >= 0:
+        # Both are one stop. If it was noticed at another time, it may stand for further ones too.
+        others = [outage for outage in others if outage is not same]
+        if not overlapping:
+            others = list(_shortened(others, excess_us, run.length_us))
+    return _Outages([stop, *others], chosen.recurring)
 
 
-def _apart_from(stop: Outage, outages: Iterable[Outage]) -> Iterator[Outage]:
-    """The parts of ``outages`` that don't touch ``stop``. Joined to it, they would make a longer
-    stop than either simulation had."""
-    cover = [Period("serving", stop.from_us - 1, stop.until_us + 1)]
+def _shortened(outages: Iterable[Outage], excess_us: int, end_us: int) -> Iterator[Outage]:
+    """Takes ``excess_us`` in all from the ends of those ``outages`` that end before ``end_us``."""
     for outage in outages:
-        if not _overlap(outage, cover[0]):
+        if not excess_us or outage.until_us >= end_us:
             yield outage
             continue
-        for part in uncovered(outage.periods, cover):
-            is_end = part.until_us == outage.periods[-1].until_us
-            yield replace(outage, periods=(part,)) if is_end else Outage((part,), part.until_us)
+        cut_us = min(excess_us, outage.length_us)
+        excess_us -= cut_us
+        cut = Period("serving", outage.until_us - cut_us, outage.until_us)
+        if periods := tuple(uncovered(outage.periods, [cut])):
+            yield Outage(periods, cut.from_us)
+
+
+def _periods_without_overlap(outages: Iterable[Outage]) -> list[Period]:
+    """The sorted periods of ``outages``. Where two overlap, the longer stays whole and the shorter
+    is cut. They stay a microsecond apart, or they would form a stop that no simulation had."""
+    periods: list[Period] = []
+    for outage in sorted(outages, key=lambda outage: -outage.length_us):
+        first = bisect_left(periods, outage.from_us, key=attrgetter("until_us"))
+        last = bisect_right(periods, outage.until_us, key=attrgetter("from_us"))
+        longer = Spans.merged((each.from_us - 1, each.until_us + 1) for each in periods[first:last])
+        for part in uncovered(outage.periods, [Period("serving", *span) for span in longer]):
+            insort(periods, part, key=attrgetter("from_us"))
+    return periods
 
 
 def _overlap(one: Outage | Period, other: Outage | Period) -> bool:
