@@ -31,6 +31,7 @@ class Oracle:
         self.errors: list[str] = []
         self.seen = Counter()
         self.may_withhold = genesis.get("rules_version", 12) >= 12
+        self.judges_settled = genesis.get("rules_version", 14) >= 14
         self.parties = {party["id"]: party for party in genesis["parties"]}
         self.owners = {f"{id_}/cash": id_ for id_ in self.parties}
         self.limits = {name: _limit(value) for name, value in bond["rules"].items()}
@@ -44,6 +45,7 @@ class Oracle:
         self.received = defaultdict(list)
         self.trades, self.matched, self.bids, self.allotments = {}, [], {}, {}
         self.orders, self.wholes, self.cancelled = defaultdict(dict), {}, set()
+        self.closed_abroad = set()
 
     def replay(self, transactions: list[dict], postings: list[dict]) -> None:
         """Judge a whole chain. Postings without a transaction are those of the ledger itself."""
@@ -197,23 +199,42 @@ class Oracle:
         for share in sorted(self.allotments[auction], key=lambda share: share["reference"]):
             bid = self.bids[auction, share["dealer"], share["reference"]]
             shares.append((bid["securities_account"], share["amount"]))
-        self._judge_sale(shares, self._holdings().total() + sum(n for _, n in shares), postings)
+        shares.sort(key=lambda share: self._waits(share[0]))
+        whole = self._holdings().total() + sum(amount for _, amount in shares)
+        self._judge_sale(("auction", auction), shares, whole, postings)
 
     def _settle_offer(self, offer: str, page: int | None, postings: list[dict]) -> None:
         orders = self.orders[offer]
         if self.limits:
             unsettled = sum(order["amount"]["amount"] for order in orders.values())
             self.wholes.setdefault(offer, self._holdings().total() + unsettled)
-        served = [orders.pop(account) for account in sorted(orders)[:page]]
+        served = [orders.pop(account) for account in sorted(sorted(orders), key=self._waits)[:page]]
         shares = [(order["securities_account"], order["amount"]["amount"]) for order in served]
         is_void = offer in self.cancelled or self.today >= self.maturity
-        self._judge_sale([] if is_void else shares, self.wholes.get(offer, 0), postings)
+        self._judge_sale(
+            ("offer", offer), [] if is_void else shares, self.wholes.get(offer, 0), postings
+        )
 
-    def _judge_sale(self, shares: list[tuple[str, int]], whole: int, postings: list[dict]) -> None:
+    def _waits(self, account: str) -> bool:
+        """Whether an allotment to ``account`` settles after those at home."""
+        country = self.parties[self.owners[account]].get("country")
+        is_abroad = country != self.parties["ministry"]["country"]
+        return self.judges_settled and is_abroad and self.limits.get("max_abroad", 1) < 1
+
+    def _judge_sale(
+        self, sale: tuple[str, str], shares: list[tuple[str, int]], whole: int, postings: list[dict]
+    ) -> None:
         holdings, expected = self._holdings(), Counter()
         for account, amount in shares:
             gain = Counter({self.owners[account]: amount})
-            if codes := self._exceeded(holdings + expected, holdings + expected + gain, whole):
+            before, after = holdings + expected, holdings + expected + gain
+            codes = self._exceeded(before, after, whole)
+            if not codes and self._waits(account):
+                if "E_ABROAD" in self._exceeded(before, after, after.total()):
+                    self.closed_abroad.add(sale)
+                if sale in self.closed_abroad:
+                    codes = {"E_ABROAD"}
+            if codes:
                 self.seen.update(f"lapse {code}" for code in codes)
             else:
                 self.seen["allotment"] += bool(self.limits)

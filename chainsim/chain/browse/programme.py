@@ -41,6 +41,7 @@ from nodes.ledger.limit_use import History, HolderLimit
 from nodes.ledger.outcomes.custody import Custody, custody_by_firm
 from nodes.ledger.outcomes.deals import types_of
 from nodes.ledger.store import kinds
+from nodes.ledger.values.cap_parts import cents_by_series
 from nodes.ledger.values.contract_records import MovedLeg, Movement, trades_in
 from nodes.ledger.values.market_records import Lot
 from nodes.ledger.values.records import UNKNOWN_COUNTRY, Series, Supply
@@ -230,12 +231,15 @@ def custody_in(state: LedgerState) -> tuple[Custody[Amount], ...]:
 def _sums_by_series(state: LedgerState, fills: Iterable[Movement]) -> dict[str, _Sums]:
     by_series = {series.id: _Sums() for series in state.entries(kinds.SERIES).values()}
     accounts, parties = state.entries(kinds.ACCOUNT), state.entries(kinds.PARTY)
+    cap_parts = Counter[str]()
     for (_, account, asset), balance in state.entries(kinds.BALANCE).items():
         if sums := by_series.get(asset):
             owner = parties[kinds.PARTY, accounts[kinds.ACCOUNT, account].owner]
             sums.owners.add(owner.id)
             sums.by_country[owner.country] += balance.total
-            sums.cap_cents += balance.locked_cents
+            cap_parts[asset] += balance.cap_parts
+    for asset, cents in cents_by_series(cap_parts).items():
+        by_series[asset].cap_cents = cents
     # DVP stands for delivery versus payment: a trade. If its series was repaid first, it delivered
     # only the proceeds.
     trades: list[Sequence[Lot | MovedLeg]] = [

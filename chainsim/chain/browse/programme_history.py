@@ -29,14 +29,16 @@ from chainsim.chain.browse.values import Amount
 from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
 from chainsim.chain.token_days import TokenDay
-from chainsim.results.tables.settlements.cap_use import CAP_NOTE, share_ppm_up
+from chainsim.results.tables.settlements.cap_use import share_ppm_up
 from chainsim.results.tables.settlements.market_value import MarketValues, Total, ValuedBlock
 from chainsim.results.values.reserves import backing_of
 from chainsim.support.text.amounts import unit_of
+from nodes.ledger.compliance.programme import noted_total
 from nodes.ledger.outcomes.current_prices import FOLLOWED_TYPES, CurrentPrices
 from nodes.ledger.store import kinds
 from nodes.ledger.store.state import opening_values
 from nodes.ledger.succession import first_state
+from nodes.ledger.values.cap_parts import cents_by_series, whole_cents
 from nodes.ledger.values.records import UNKNOWN_COUNTRY, Series
 from scenarios.values.units import PPM
 
@@ -93,6 +95,17 @@ class CapUse(NamedTuple):
     """The terms of each token."""
 
 
+def _changes_in_cents(parts_by_day: Sequence[Counter[str]]) -> Iterator[Counter[str]]:
+    """Convert each day's changes in the tokens' use of the cap from parts of a cent to cents. The
+    uses are rounded, and not the changes, so that no error builds up."""
+    parts, before = Counter[str](), Counter[str]()
+    for changes in parts_by_day:
+        parts.update(changes)
+        after = Counter(cents_by_series(parts)) if changes else before
+        yield Counter({id_: after[id_] - before[id_] for id_ in after if after[id_] != before[id_]})
+        before = after
+
+
 class ProgrammeHistory:
     """Computes the daily history of a chain that lacks no block, while its database is open.
 
@@ -143,19 +156,21 @@ class ProgrammeHistory:
         cap_cents = self._state.genesis.policies.programme_cap_cents
         if not cap_cents:
             return None
-        changes = [Counter[str]() for _ in self._days]
+        parts_by_day = [Counter[str]() for _ in self._days]
         for (_, _, asset), balance in self._opening.entries(kinds.BALANCE).items():
-            if balance.locked_cents:
-                changes[0][asset] += balance.locked_cents
-        cents = changes[0].total()
-        after_block = {0: cents}
+            if balance.cap_parts:
+                parts_by_day[0][asset] += balance.cap_parts
+        parts = parts_by_day[0].total()
+        after_block = {0: whole_cents(parts)}
         for height, series, _, data in lookup.supply_changes(self._database):
             if series not in self._series:
                 continue
             # A transaction issues or redeems only one token, so the whole change is that token's.
-            total = int(msgspec.json.decode(data).get(CAP_NOTE, cents))
-            changes[self._day_of[height]][series] += total - cents
-            after_block[height] = cents = total
+            noted = noted_total(msgspec.json.decode(data))
+            total = noted.cap_parts if noted else parts
+            parts_by_day[self._day_of[height]][series] += total - parts
+            after_block[height], parts = whole_cents(total), total
+        changes = list(_changes_in_cents(parts_by_day))
         peaks, cents = [], 0
         for day in self._days:  # A day begins with the total at which the day before ended.
             peaks.append(cents)
@@ -253,10 +268,11 @@ class ProgrammeHistory:
         for day in self._days:
             date, peak_ppm = self._date(day), use.peak.daily_ppm[day] if use else None
             stock |= stocks[day]
-            cents.update(use.changes[day] if use else {})
+            cap_changes = use.changes[day] if use else Counter[str]()
+            cents.update(cap_changes)
             for series, by_country in moves[day].items():
                 held[series].update(by_country)
-            for series in moves[day].keys() | (stocks[day].keys() & latest.keys()):
+            for series in moves[day].keys() | ({*stocks[day], *cap_changes} & latest.keys()):
                 latest[series] = self._row(series, held[series], cents[series], stock.get(series))
             yield [
                 latest[id_]._replace(date=date, programme_peak_ppm=peak_ppm)

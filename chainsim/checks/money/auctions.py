@@ -4,6 +4,7 @@ The check recomputes the allotment from the bids and the cut-off, and each winne
 accrued interest. An auction settles once, best bid first, and not before its date. An allotment
 lapses in exactly three cases: the buyer can't pay, the buyer may not hold the security, or the
 issue would exceed a limit or the backing of the series (nodes/ledger/README.md, "Auctions").
+Under a limit on holdings abroad, the bids at home settle before the foreign ones.
 ``bids.py`` checks that bids are valid and in time, and that a revealed bid matches the sealed one.
 
 Each function in ``RULES`` audits one transaction type: it yields the reasons why the ledger should
@@ -234,16 +235,17 @@ def _settle(step: AuditStep, body: AuctionSettle) -> Objections:
     issued = paid = 0
     allotted = sum(entry.allotted for entry in auction.entries.values())
     limits = holder_limits.Issue(books, security, books.supply[series.id] + allotted)
-    for entry in (entry for entry in _ranked_bids(auction) if entry.allotted):
+    winners = [entry for entry in _ranked_bids(auction) if entry.allotted]
+    winners.sort(key=lambda entry: limits.settles_last(entry.bid.securities_account))
+    for entry in winners:
         face, payer, buyer = entry.allotted, entry.bid.cash_account, entry.bid.securities_account
         issue = _delivery(books, auction, entry)
         cost = issue.cash
         cannot_pay = any(eligibility.may_spend(step, AUCTIONS, payer, series.currency, cost))
         if cannot_pay or any(securities.may_issue(step, security, buyer, face, issued)):
             continue
-        if any(limits.objections(buyer, face)):
+        if not limits.try_to_deliver(buyer, face):
             continue
-        limits.deliver(buyer, face)
         step.pay(payer, series.issuer_account, series.currency, cost)
         step.post(buyer, series.id, face)
         step.results[f"bid.{entry.number}"] = Amount(cost, series.currency)

@@ -278,3 +278,5 @@ class Offer(msgspec.Struct):
     until the offer closes, and under rules before version 3."""
     whole: int | None = None
     """The total against which percentage limits on holdings are measured; computed on first use."""
+    is_closed_abroad: bool = False
+    """Whether an earlier page has ended the foreign allotments; see ``holder_limits.Issue``."""

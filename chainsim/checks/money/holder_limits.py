@@ -57,10 +57,18 @@ def check_holding_period(books: Books, security: Security, seller: str, amount: 
 
 
 class Issue:
-    """Judges the allotments of one issue in turn, each on top of those delivered before it."""
+    """Judges the allotments of one issue in turn, each on top of those delivered before it.
 
-    def __init__(self, books: Books, security: Security, base: int) -> None:
+    From rules version 14, an allotment that ``settles_last`` must also fit ``max_abroad`` of what
+    is really outstanding. The first that doesn't closes the issue to the remaining ones.
+    """
+
+    def __init__(
+        self, books: Books, security: Security, base: int, *, is_closed_abroad: bool = False
+    ) -> None:
         """``base`` is the amount that counts as 100 % for the limits on shares."""
+        self.is_closed_abroad = is_closed_abroad
+        self._outstanding = books.supply[security.terms.id]
         self._books: Final = books
         self._series: Final = security.terms
         self._base: Final = base
@@ -74,10 +82,28 @@ class Issue:
         after.add(buyer, amount)
         yield from _worsened(self._books, self._series, self._census, after, buyer.id, self._base)
 
-    def deliver(self, account: str, amount: int) -> None:
-        """Count an allotment as delivered, so that it uses up room under the limits."""
-        if self._census is not None:
-            self._census.add(self._books.owner_of(account), amount)
+    def settles_last(self, account: str) -> bool:
+        """Whether allotments to the owner of ``account`` wait for all those at home."""
+        is_limited = self._series.rules.max_abroad_e4 not in (UNSET, terms.PAR_E4)
+        if self._census is None or not (is_limited and self._books.rules.abroad_as_settled):
+            return False
+        return self._books.owner_of(account).country != self._census.home
+
+    def try_to_deliver(self, account: str, amount: int) -> bool:
+        """Count an allotment as delivered if the limits allow it; return whether they do."""
+        if self._census is None:
+            return True
+        if any(self.objections(account, amount)):
+            return False
+        if self.settles_last(account):
+            share = Fraction(self._census.abroad + amount, self._outstanding + amount)
+            if share > Fraction(self._series.rules.max_abroad_e4 or 0, terms.PAR_E4):
+                self.is_closed_abroad = True
+            if self.is_closed_abroad:
+                return False
+        self._census.add(self._books.owner_of(account), amount)
+        self._outstanding += amount
+        return True
 
 
 def _worsened(

@@ -149,9 +149,11 @@ def _securities(books: Books, entries: Entries) -> None:
         books.ever_issued[asset] = supply.issued
     for (account, asset), balance in entries["balance"].items():
         if balance.locked_cents:
-            books.cents[account, asset] = Fraction(balance.locked_cents)
-            books.programme_cents += balance.locked_cents
-            books.opening_cents += balance.locked_cents
+            # ``rounding`` is what the ledger has added to reach whole cents, in 10^-18 cents.
+            cents = balance.locked_cents - Fraction(balance.rounding, 10**18)
+            books.cents[account, asset] = cents
+            books.programme_cents += cents
+    books.opening_cents = terms.cents_up(books.programme_cents)
 
 
 def _coupons(books: Books, entries: Entries) -> None:
@@ -296,6 +298,7 @@ def _offers(books: Books, entries: Entries) -> None:
             was_closed=record.status == "CLOSED",
             raised=set() if record.last_raised else None,
             whole=None if record.base is UNSET else record.base,
+            is_closed_abroad=bool(record.foreign_ended),
         )
         if record.buyback:
             books.securities[record.series].buybacks.append(record.id)

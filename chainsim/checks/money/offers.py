@@ -17,7 +17,7 @@ from collections.abc import Iterator
 from datetime import date
 from fractions import Fraction
 from heapq import nlargest
-from itertools import islice
+from itertools import chain, filterfalse, islice
 from math import floor
 from typing import Final
 
@@ -289,6 +289,16 @@ def _limit_base(books: Books, offer: Offer) -> int | None:
     return books.supply[offer.security.terms.id] + allotted
 
 
+def _next_page(offer: Offer, limits: holder_limits.Issue, size: int | None) -> list[str]:
+    """The accounts of the next ``size`` orders to settle: by id, but in a sale under a limit on
+    holdings abroad, those at home first."""
+    if offer.terms.buyback:
+        return list(islice(offer.orders, size))
+    early = filterfalse(limits.settles_last, offer.orders)
+    late = filter(limits.settles_last, offer.orders)
+    return list(islice(chain(early, late), size))
+
+
 def _settle(step: AuditStep, body: OfferSettle) -> Objections:
     """Audit one page of an offer's settlement: release each order's reservation, and exchange the
     allotted securities for cash, unless the allotment lapses."""
@@ -300,14 +310,17 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
     # A cancelled or matured offer only refunds, so a halt of the series doesn't stop it.
     if offer.status != "CANCELLED" and not _has_matured(books, offer):
         yield from halts.check_not_halted(books, series.id)
-    page, treasury = list(islice(offer.orders, body.limit)), series.issuer_account
+    treasury = series.issuer_account
     settled = paid = 0
     price: Fraction | None = None
     clean = clean_price(books, offer.terms)
     ended = offer.ended if step.succeeded else []
     is_cancelled = offer.status == "CANCELLED"
     limit_base = _limit_base(books, offer)
-    limits = holder_limits.Issue(books, security, limit_base or 0)
+    limits = holder_limits.Issue(
+        books, security, limit_base or 0, is_closed_abroad=offer.is_closed_abroad
+    )
+    page = _next_page(offer, limits, body.limit)
     for share in shares(offer, page):
         source, placed = share.source, offer.orders[share.source]
         step.shift(source, placed.asset, placed.reserved, "reserved", "free")
@@ -318,7 +331,7 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
         if share.face:
             if is_cancelled or _must_lapse(step, offer, source, share.face, settled):
                 share.failure = "cancelled" if is_cancelled else "lapsed"
-            elif not offer.terms.buyback and any(limits.objections(placed.target, share.face)):
+            elif not offer.terms.buyback and not limits.try_to_deliver(placed.target, share.face):
                 share.failure = "lapsed"
             else:
                 face = share.face
@@ -340,7 +353,6 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
         else:
             step.pay(source, treasury, series.currency, cash)
             step.post(placed.target, series.id, face)
-            limits.deliver(placed.target, face)
             issue = Delivery(offer.opened, "", placed.target, face, due, offer.cum, cash, clean)
             yield from coupon_books.deliver_issue(step, security, issue)
         settled, paid = settled + face, paid + cash
@@ -348,7 +360,7 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
         step.unit_cents = securities.cap_cents_per_unit(books, security)
         yield from programme_cap.check_within_cap(step, settled, len(page))
     if step.succeeded:
-        offer.whole = limit_base
+        offer.whole, offer.is_closed_abroad = limit_base, limits.is_closed_abroad
         offer.served += sum(offer.orders.pop(source).face for source in page)
         offer.status = offer.status if offer.orders else "SETTLED"
     step.results.update(orders=len(page), status=offer.status)

@@ -2,8 +2,9 @@
 
 An issue is valued in US cents at the chain's latest exchange rate and metal price, which must be
 recent enough. Transferred securities keep that value, and burned ones stop counting. The check
-computes in exact fractions, so the ledger's total may differ from its own by one cent per rounding
-(ledger invariant 4). A passing check shows the ledger's total.
+computes in exact fractions, and the ledger's total must be that sum, rounded up (ledger invariant
+4). Rules before version 14 round each holding, so their total may be off by a cent per rounding.
+A passing check shows the ledger's total.
 """
 
 from collections import Counter
@@ -21,6 +22,7 @@ from chainsim.checks.money.audit_step import (
     Objections,
 )
 from chainsim.checks.money.books import Books
+from chainsim.checks.money.terms import cents_up
 from chainsim.support.text.amounts import amount
 
 
@@ -67,7 +69,8 @@ class ProgrammeCap(MoneyProperty):
         for posting in step.receipt.postings:
             if posting.asset in books.securities:
                 changes.setdefault(posting.asset, Counter())[posting.account] += posting.delta
-                books.roundings += 1
+                if not books.rules.cap_rounded_once:
+                    books.roundings += 1
         if not changes:
             return
         for asset, moved in changes.items():
@@ -102,24 +105,31 @@ def _dollars(cents: Fraction | int) -> str:
     return amount(int(cents), "USD")
 
 
+def _as_counted(books: Books, cents: Fraction) -> Fraction:
+    """The total that the ledger must report for ``cents``, apart from ``books.roundings``."""
+    return Fraction(cents_up(cents)) if books.rules.cap_rounded_once else cents
+
+
 def miscount_problems(books: Books, cents: int) -> Iterator[str]:
     """Yield a message if the ledger's outstanding total, ``cents``, is wrong beyond rounding."""
-    if abs(cents - books.programme_cents) > books.roundings:
-        yield f"counts {_dollars(cents)}, but {_dollars(books.programme_cents)} are outstanding"
+    expected = _as_counted(books, books.programme_cents)
+    if abs(cents - expected) > books.roundings:
+        yield f"counts {_dollars(cents)}, but {_dollars(expected)} are outstanding"
 
 
 def check_within_cap(step: AuditStep, quantity: int, issues: int) -> Objections:
     """Yield an objection if issuing ``quantity`` more would exceed the programme's dollar cap.
 
-    The quantity is split into ``issues`` allotments, each of which the ledger may round by a cent.
+    The quantity is split into ``issues`` allotments, each of which older rules round by a cent.
     """
     books = step.books
-    cents = books.programme_cents + quantity * step.unit_cents
+    cents = _as_counted(books, books.programme_cents + quantity * step.unit_cents)
+    tolerance = books.roundings + (0 if books.rules.cap_rounded_once else issues)
     cap = books.policies.programme_cap_cents
     if cap is None:
         return
     if quantity and cents > cap:
         what = "leaves {} outstanding, the programme's cap is {}"
         yield Objection(PROGRAMME_CAP, what, _dollars(cents), _dollars(cap))
-    elif cents + books.roundings + issues > cap:
+    elif cents + tolerance > cap:
         yield UNDECIDED  # within rounding of the cap, both success and refusal are right

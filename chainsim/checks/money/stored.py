@@ -92,7 +92,13 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "market-claims": lambda entry: {claim.number: claim.amount for claim in entry.claims},
     "minter": lambda minter: dict(minter.limits),
     "non-competitive": int,
-    "offer": lambda offer: (offer.status, offer.demand, offer.served, _offer_limit_base(offer)),
+    "offer": lambda offer: (
+        offer.status,
+        offer.demand,
+        offer.served,
+        _offer_limit_base(offer),
+        bool(offer.foreign_ended),
+    ),
     "placement": astuple,
     "halted": lambda halt: "with redemptions" if halt.stops_redemptions else "trading",
     "payment": lambda payment: (
@@ -119,7 +125,7 @@ EXEMPT: Final = {
     "contract-row": "Only its contract knows its meaning; the check contracts executes that again.",
     "owed": "A contract's debt moves nothing; the table of settlements follows its receipts.",
     "serial": "It only numbers holds and debts.",
-    "programme": "Its rounding is the ledger's choice, so its check allows a tolerance.",
+    "programme": "Older rules round it in their own way, so its check allows them a tolerance.",
     "recorded": "The ledger chooses when to save a holding; entitlements judges what it pays.",
     "income": "It is saved with a recorded holding; entitlements judges what it pays.",
     "removals": "The check authority judges each removal, and each block that omits one.",
@@ -246,7 +252,10 @@ def _expected_market(books: Books) -> Iterator[tuple[Key, object]]:
     yield from ((("minter", id_), limits) for id_, limits in books.minters.items())
     for id_, offer in books.offers.items():
         base = offer.whole if offer.status == "CLOSED" else None
-        yield ("offer", id_), (offer.status, offer.demand, offer.served, base)
+        yield (
+            ("offer", id_),
+            (offer.status, offer.demand, offer.served, base, offer.is_closed_abroad),
+        )
         yield ("live-offer", id_), offer.status != "SETTLED" and offer.security.terms.id
         yield from ((("placement", id_, at), astuple(order)) for at, order in offer.orders.items())
     for id_ in books.payment_ids:

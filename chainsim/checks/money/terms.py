@@ -16,6 +16,7 @@ from datetime import date, timedelta
 from fractions import Fraction
 from functools import lru_cache
 from itertools import pairwise, takewhile
+from math import ceil
 from typing import Any, Final
 
 from msgspec import UNSET
@@ -84,6 +85,11 @@ def round_payment(series: Series, value: Fraction) -> int:
     if rule == "half-even" and 2 * rest == denominator:
         return whole + whole % 2
     return whole + (rule != "down" and 2 * rest >= denominator)
+
+
+def cents_up(cents: Fraction) -> int:
+    """Round a use of the programme cap up to whole US cents; a billionth of a cent is ignored."""
+    return ceil(cents - Fraction(1, 10**9))
 
 
 def half_up(value: Fraction) -> int:

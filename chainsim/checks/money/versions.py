@@ -100,6 +100,8 @@ class AuditRules:
         self.debts_carry_claims: Final = version >= RULES_V14
         self.holders_precede_holds: Final = version >= RULES_V14
         self.moves_end_holds: Final = version >= RULES_V14
+        self.cap_rounded_once: Final = version >= RULES_V14
+        self.abroad_as_settled: Final = version >= RULES_V14
 
 
 rules_of: Final = cache(AuditRules)

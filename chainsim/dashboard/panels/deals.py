@@ -36,6 +36,7 @@ from nodes.ledger.values.receipts import DVP_EXPIRE, PAYMENT_EXPIRE
 
 _HOLDER_LIMITS: Final = {
     details.ABROAD: "max {percent} % abroad",
+    details.ABROAD_AS_SETTLED: "max {percent} % abroad of what settled",
     details.SHARE: "max {percent} % each",
     details.INVESTORS: "max {count} investors",
     details.LOCKED: "locked until {date}",
@@ -153,7 +154,7 @@ def _holder_limit_text(detail: str, subjects: Subjects) -> str:
         return ""
     fields = refusal.fields
     limit = _HOLDER_LIMITS[refusal.template].format_map(asdict(fields))
-    if refusal.is_private:
+    if refusal.is_private or not refusal.template.has_amount:
         return f"{fields.asset}: {limit}"
     # ``fields.amount`` is the most that the limit allows. Show it exactly, as rounding might exceed
     # it.

@@ -69,3 +69,6 @@ class Act(msgspec.Struct, frozen=True, kw_only=True):
     limit_value: Decimal | msgspec.UnsetType = msgspec.UNSET
     """The value of the limit that blocked the first transaction: a percentage, or a number of
     investors. Unset if the limit is a holding period, and in summaries up to release 0.16.0."""
+    too_little_at_home: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set for foreign allotments that fitted ``max_abroad`` in the sale as it was allotted, but
+    lapsed because too little of the sale settled at home."""

@@ -88,7 +88,13 @@ def limit_in(detail: str) -> str:
             return "stock"
         case details.Detail(details.TOO_FEW_REMAIN):
             return "seats"
-        case details.Detail(details.ABROAD | details.SHARE | details.INVESTORS | details.LOCKED):
+        case details.Detail(
+            details.ABROAD
+            | details.ABROAD_AS_SETTLED
+            | details.SHARE
+            | details.INVESTORS
+            | details.LOCKED
+        ):
             return HOLDERS
     return ""
 

@@ -1,36 +1,51 @@
 """The programme cap: a limit in USD on all outstanding securities, at their issue-day exchange
 rates.
 
-Each holding carries its share of the cap (``Balance.locked_cents``). An issue adds its value,
-rounded up to whole cents, so rounding never lets the cap be exceeded. Transfers move that share and
-redemptions release it, both pro rata.
+Each holding carries its share of the cap, in *parts* of a cent (see ``cap_parts``). An issue adds
+its value. Transfers move that share and redemptions release it, both pro rata. The total is rounded
+up to whole cents, so rounding never lets the cap be exceeded.
 """
+
+from collections.abc import Mapping
 
 from nodes.ledger.context import TxContext
 from nodes.ledger.store.kinds import PROGRAMME
 from nodes.ledger.values import details
+from nodes.ledger.values.cap_parts import cents_and_rounding
 from nodes.ledger.values.codes import E_CAP, Refused
 from nodes.ledger.values.records import Programme
 
 
-def count_against_cap(ctx: TxContext, cents: int) -> None:
-    """Count ``cents`` (USD) against the cap on total issuance; E_CAP if that exceeds it."""
+def count_against_cap(ctx: TxContext, parts: int) -> None:
+    """Count ``parts`` of a US cent against the cap on total issuance; E_CAP if that exceeds it."""
     cap_cents = ctx.genesis.policies.programme_cap_cents
     if cap_cents is None:
         return
     used = ctx.get(PROGRAMME) or Programme()
-    locked_cents = used.locked_cents + cents
-    if locked_cents > cap_cents:
-        raise Refused(E_CAP, details.ISSUANCE_CAP.text(locked_cents, cap_cents))
-    ctx.put(PROGRAMME, Programme(locked_cents))
-    ctx.note("programme_cents", locked_cents)
+    total = Programme(*cents_and_rounding(used.cap_parts + parts))
+    if total.locked_cents > cap_cents:
+        raise Refused(E_CAP, details.ISSUANCE_CAP.text(total.locked_cents, cap_cents))
+    _store_total(ctx, total)
 
 
-def release(ctx: TxContext, cents: int) -> None:
-    """Give back to the cap on total issuance the US cents that burned securities had used."""
-    if not cents:
+def release(ctx: TxContext, parts: int) -> None:
+    """Give back to the cap on total issuance the ``parts`` that burned securities had used."""
+    if not parts:
         return
     used = ctx.get(PROGRAMME) or Programme()
-    assert used.locked_cents >= cents, "no holding takes more than the programme counts"
-    ctx.put(PROGRAMME, Programme(used.locked_cents - cents))
-    ctx.note("programme_cents", used.locked_cents - cents)
+    assert used.cap_parts >= parts, "no holding takes more than the programme counts"
+    _store_total(ctx, Programme(*cents_and_rounding(used.cap_parts - parts)))
+
+
+def _store_total(ctx: TxContext, total: Programme) -> None:
+    ctx.put(PROGRAMME, total)
+    ctx.note("programme_cents", total.locked_cents)
+    if total.rounding:  # Reports need the exact total, to tell how much each series uses.
+        ctx.note("programme_rounding", total.rounding)
+
+
+def noted_total(data: Mapping[str, str]) -> Programme | None:
+    """The use of the cap after a transaction, from its receipt's data; None if it is unchanged."""
+    if "programme_cents" not in data:
+        return None
+    return Programme(int(data["programme_cents"]), int(data.get("programme_rounding", 0)))

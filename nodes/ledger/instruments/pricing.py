@@ -15,6 +15,8 @@ from functools import cache
 from typing import Final, NamedTuple
 
 from consensus.support.decimals import decimal_context
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.cap_parts import parts_of
 
 PRECISION: Final = 50
 CONTEXT: Final = decimal_context(PRECISION)
@@ -94,9 +96,10 @@ def unrounded_cash_value(face: int, price_e4: Fraction | int) -> Fraction:
     return Fraction(face * price_e4.numerator, price_e4.denominator * PER_100_E4)
 
 
-def locked_value_cents(face: int, rate_e4: int, minor_per_unit: int = 100) -> int:
-    """Convert minor units of a currency to US cents, rounding up; the rate is per USD, 10^-4."""
-    return -(-100 * face * UNIT_E4 // (rate_e4 * minor_per_unit))
+def debt_cap_parts(face: int, rate_e4: int, minor_per_unit: int, rules: RuleSet) -> int:
+    """The parts of a US cent that ``face``, in minor units, counts against the cap on total
+    issuance. The rate is per USD, in 10^-4."""
+    return parts_of(100 * face * UNIT_E4, rate_e4 * minor_per_unit, rules)
 
 
 def decimal_of(value: Fraction) -> Decimal:

@@ -21,6 +21,7 @@ from nodes.ledger.settlement import dvp as settlement
 from nodes.ledger.settlement import entitlement, restraint
 from nodes.ledger.store.kinds import PROGRAMME
 from nodes.ledger.transactions import AuctionAllot, CouponPay, ForcedTransfer, Redeem
+from nodes.ledger.values.cap_parts import PARTS_PER_CENT, cents_and_rounding
 from nodes.ledger.values.records import Order, Programme
 from tests.mutants.money import paid_again
 
@@ -76,9 +77,9 @@ def licences_ignored_at_settlement() -> Patch:
 def no_cap() -> Patch:
     """The programme cap is tracked but never enforced."""
 
-    def count(act: TxContext, cents: int) -> None:
+    def count(act: TxContext, parts: int) -> None:
         used = act.get(PROGRAMME) or Programme()
-        act.put(PROGRAMME, Programme(used.locked_cents + cents))
+        act.put(PROGRAMME, Programme(*cents_and_rounding(used.cap_parts + parts)))
 
     return swapped((auction_outcome, "count_against_cap", count))
 
@@ -86,10 +87,10 @@ def no_cap() -> Patch:
 def locked_rounded_down() -> Patch:
     """An issue takes less of the programme than it is worth."""
 
-    def floor(face: int, rate_e4: int, currency: str) -> int:
-        return face * 10_000 // rate_e4
+    def floor(face: int, rate_e4: int, *_: object) -> int:
+        return face * 10_000 // rate_e4 * PARTS_PER_CENT
 
-    return swapped((auction_outcome, "locked_value_cents", floor))
+    return swapped((auction_outcome, "debt_cap_parts", floor))
 
 
 def rates_not_ranked() -> Patch:

@@ -112,11 +112,11 @@ def test_8_a_matched_trade_waits_until_a_sale_at_home_makes_room():
 @pytest.mark.parametrize("page", [1, 3])
 def test_9_an_order_that_does_not_fit_into_a_new_series_lapses_and_is_refunded(page):
     net = started(market(THIRTY, series="NEW"))
-    orders = {"ann": "30m USD NEW", "bob": "30m USD NEW", "north": "40m USD NEW"}
+    orders = {"ann": "21m USD NEW", "bob": "30m USD NEW", "north": "49m USD NEW"}
     open_offer(net, "100m USD NEW", orders)
     for _ in range(len(orders) // page):
         assert net.party("cb").submit("OFFER_SETTLE", {"offer": "o", "limit": page}).ok
-    assert [holds(net, party, "NEW") for party in orders] == [30, 0, 40]
+    assert [holds(net, party, "NEW") for party in orders] == [21, 0, 49]
     assert holds(net, "bob", "USD") == 200
     net.check()
 

@@ -243,7 +243,7 @@ BUGS: dict[str, list[tuple[Edit, Script]]] = {
         (drop(coupons, "declare", "E_DUP"), play(sample(s.declare_coupon, times=2))),
     ],
     "programme-cap": [
-        ((programme, "count_against_cap", "used.locked_cents + cents", "cents"), AUCTION),
+        ((programme, "count_against_cap", "used.cap_parts + parts", "parts"), AUCTION),
         (drop(programme, "count_against_cap", "E_CAP"),
          play(sample(s.settle_auction), genesis=with_policies(programme_cap_cents=130_000_000))),
     ],

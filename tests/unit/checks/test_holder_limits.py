@@ -116,25 +116,26 @@ def settlement_day(desk: TracedDesk) -> None:
 
 
 def auction() -> TracedDesk:
-    """Of 400 million, the foreign dealer may hold 100, so its second bid lapses."""
+    """Of 400 million, the foreign dealer may hold 100, so only its second bid settles."""
     desk = opened(max_abroad_e4=250_000)
     desk.ok("sbp", "AUCTION_OPEN", id="a", series=PIB.id, target=200 * MILLION)
-    for reference in (1, 2):
-        desk.send("dealer-2", bid_body("dealer-2", reference, 100 * MILLION, 940_000))
+    faces = {1: 140 * MILLION, 2: 60 * MILLION}
+    for reference, face in faces.items():
+        desk.send("dealer-2", bid_body("dealer-2", reference, face, 940_000))
     desk.ok("sbp", "AUCTION_CLOSE", auction="a", cutoff_e4=940_000, amount=200 * MILLION)
-    shares = [{"dealer": "dealer-2", "reference": n, "amount": 100 * MILLION} for n in (1, 2)]
+    shares = [{"dealer": "dealer-2", "reference": n, "amount": faces[n]} for n in faces]
     desk.ok("sbp", "AUCTION_ALLOT", auction="a", allotments=shares)
     settlement_day(desk)
     desk.ok("sbp", "AUCTION_SETTLE", auction="a")
     return desk
 
 
-def offer_in_pages() -> TracedDesk:
-    """Of 500 million, 100 may be held abroad: Ali's order lapses, and the dealer's just fits."""
-    desk = opened(max_abroad_e4=200_000)
+def offer_in_pages(second: str, lot: int, **rules: int) -> TracedDesk:
+    """Ali's order of 200 million lapses. The ``second`` buyer orders ``lot`` million."""
+    desk = opened(**rules)
     terms = {"price_e4": 940_000, "settlement_date": SETTLEMENT_DAY}
     desk.ok("mof", "OFFER_OPEN", "sbp", id="o", amount=money(300 * MILLION, PIB.id), **terms)
-    for buyer, millions in (("ali", 200), ("dealer-2", 100)):
+    for buyer, millions in (("ali", 200), (second, lot)):
         accounts = {"cash_account": f"{buyer}/main", "securities_account": f"{buyer}/main"}
         desk.ok(buyer, "SUBSCRIBE", offer="o", amount=money(millions * MILLION, PIB.id), **accounts)
     desk.ok("sbp", "OFFER_CLOSE", offer="o")
@@ -209,19 +210,19 @@ CASES: dict[str, tuple[Script, Edit, str]] = {
         NEVER_WAKES,
         REFUSAL,
     ),
-    "a bid that should lapse": (auction, dropped("E_ABROAD"), "auctions"),
+    "a bid too large for the whole auction": (auction, dropped("E_ABROAD"), "auctions"),
     "a bid that should settle": (
         auction,
         (auction_outcome, "settle", "bid.allotted for bid in winners", "[]"),
         "auctions",
     ),
-    "an order that should lapse": (
-        offer_in_pages,
+    "an order too large for the whole offer": (
+        lambda: offer_in_pages("dealer-2", 50, max_abroad_e4=200_000),
         dropped("E_ABROAD"),
         "offers",
     ),
     "an order that should settle": (
-        offer_in_pages,
+        lambda: offer_in_pages("sara", 100, max_share_e4=200_000),
         (offer_settlement, "settle", " and offer.base is msgspec.UNSET", ""),
         "offers",
     ),

@@ -374,7 +374,7 @@ def _limit_refusal_rows(summary: RunSummary) -> Iterator[Row]:
     acts = (summary.highlights or Highlights()).all_acts
     for act in sorted(acts, key=lambda act: act.first_us or 0):
         if act.detail and act.kind != "ruling":
-            by_limit.setdefault((act.series, act.code), []).append(act)
+            by_limit.setdefault((act.series, act.code, act.too_little_at_home), []).append(act)
     for first, *others in by_limit.values():
         what = holdings(first.amounts, summary) or str(first.series)
         text = f"{what} for {first.subject}" if first.subject else what
@@ -386,6 +386,8 @@ def _limit_refusal_rows(summary: RunSummary) -> Iterator[Row]:
         else:
             name = LIMITS_BY_CODE[first.code].name
             text += f", when {name} was {limit_figure(name, first.limit_value)}"
+        if first.too_little_at_home:
+            text += " and too little of the sale settled at home"
         if (count := first.count + sum(act.count for act in others)) > 1:
             text += f" (the first of {count:,} refusals)"
         yield Row("limit", with_branch_prefix(summary, text), Topic.REFUSAL)

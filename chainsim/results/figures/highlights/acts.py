@@ -52,7 +52,7 @@ def notable_acts_of(result: RunResult, attackers: Container[str]) -> tuple[Act, 
     for act in _single_acts(result, attackers):
         # Acts without an amount (a whole account's freeze) stay apart, or totals would mislead.
         key = act.kind, act.type, act.code, act.verb, act.limit, act.custodian, bool(act.amounts)
-        groups[key, act.series].append(act)
+        groups[key, act.series, act.too_little_at_home].append(act)
     acts: list[Act] = []
     for alike in groups.values():
         if alike[0].kind == "redemption":
@@ -137,6 +137,8 @@ def _with_limit(act: Act, detail: str, table: SettlementTable) -> Act:
     assert isinstance(refusal, details.Detail)
     text = readable(detail, Units(table.units, table.decimals))
     act = replace(act, series=refusal.fields.asset, detail=text)
+    if refusal.template is details.ABROAD_AS_SETTLED:
+        act = replace(act, too_little_at_home=True)
     match LIMITS_BY_CODE[act.code].unit:
         case "percent":
             return replace(act, limit_value=Decimal(refusal.fields.percent))

@@ -213,6 +213,20 @@ def test_a_lapsed_allotment_gives_them_too(sale):
     assert [line.party for line in run.summary.money.payers if line.failed] == ["mof"]
 
 
+@pytest.mark.parametrize("sale", [offer("SUBSCRIBE", elm=250, oak=250), auction(elm=250, oak=250)])
+def test_allotments_that_lapse_because_too_little_settles_at_home_have_that_cause(sale, tmp_path):
+    scenario = market({"max_abroad": "30%"}, *sale)
+    del scenario["genesis"]["rules_version"]
+    run = chainsim.run(scenario, out=tmp_path)
+    acts = json.loads((run.folder / "summary.json").read_text())["highlights"]["acts"]
+    lapses = [(act["subject"], act["too_little_at_home"]) for act in acts if act["kind"] == "lapse"]
+    assert lapses == [("elm", True), ("oak", True)]
+    assert not run.summary.highlights.above_limits
+    [told] = limit_rows(run)
+    assert "when max_abroad was 30 % and too little of the sale settled at home" in told
+    assert "max 30 % abroad of what settled" in frame(run.scenario)
+
+
 @pytest.mark.parametrize(
     ("rules", "steps", "used", "reasons"),
     [

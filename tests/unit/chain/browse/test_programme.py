@@ -14,6 +14,7 @@ from chainsim.report.pages import ledger
 from chainsim.support.text.transactions import stored_transaction
 from chainsim.testing import Cluster
 from nodes.ledger.compliance.programme import count_against_cap
+from nodes.ledger.values.cap_parts import PARTS_PER_CENT
 from nodes.ledger.values.codes import Refused
 from tests.cases import sized
 from tests.unit.chain.browse.market import market, sent
@@ -170,6 +171,6 @@ def test_a_generated_market_with_faults_agrees_with_its_exported_tables(tmp_path
     with block_source(run.folder) as source:
         walk = Walk(source)
         assert walk.verdict().intact
-    count_against_cap(walk.ledger.reader(), programme.cap_unused.minor)
+    count_against_cap(walk.ledger.reader(), programme.cap_unused.minor * PARTS_PER_CENT)
     with pytest.raises(Refused, match="E_CAP"):
-        count_against_cap(walk.ledger.reader(), programme.cap_unused.minor + 1)
+        count_against_cap(walk.ledger.reader(), (programme.cap_unused.minor + 1) * PARTS_PER_CENT)
