@@ -358,9 +358,9 @@ def _judge_completion(
     stopped = result.service.spans(*OUTAGE_STATES)
     of_opener = tuple(_absences_of_opener(result.measures.tables.requests, stopped))
     stopped |= Spans.merged((each.from_us, each.until_us) for each in absences if each.is_too_long)
-    days = Spans.merged(
-        _extend_to_business_days(table.clock, *outage) for outage in (*stopped, *of_opener)
-    )
+    # A listed outage marks its day even if no request met it, but then it explains no loss.
+    outages = (*stopped, *of_opener, *result.service.measured.spans(*OUTAGE_STATES))
+    days = Spans.merged(_extend_to_business_days(table.clock, *outage) for outage in outages)
     verdicts: set[Completion] = {"complete"}
     omits_blocked = False
     for row in table.rows:
