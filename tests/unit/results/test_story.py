@@ -166,7 +166,9 @@ def test_operations_resume_in_time_only_if_every_outage_is_seen_to_end_within_tw
     delayed, state, length_us, is_over, is_met
 ):
     periods = (Period(state, 0, length_us), *[Period("serving", length_us, 9 * HOUR_US)] * is_over)
-    service = replace(delayed.service, periods=periods, resumed_us=None)
+    service = replace(
+        delayed.service, periods=periods, resumed_us=None, probe=UNSET, combined=UNSET
+    )
     assert recovery(replace(delayed, service=service)).resumed_in_time is is_met
 
 
