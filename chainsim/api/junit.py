@@ -83,7 +83,8 @@ def _money(money: Settlements) -> Iterator[str]:
     """Yields a line for each asset, with the settlements that were due and their outcomes."""
     for line in money.totals:
         outcomes = ", ".join(words for _, words in wording.outcomes(money, line))
-        yield f"{line.due.count:,} due ({wording.value(money, line.due, line.asset)}): {outcomes}"
+        due = line.shown("due")
+        yield f"{due.count:,} due ({wording.value(money, due, line.asset)}): {outcomes}"
 
 
 def _case_of_check(check: CheckLine, expect: Expect) -> Case:

@@ -309,7 +309,7 @@ class Run(Outcome):
             )
             for line in money.totals
             for column in wording.HEADINGS
-            if (part := line.part(column))
+            if (part := line.shown(column))
         ]
         if rows and (caveat := wording.SOURCES[money.source]):
             rows.append(("note", caveat))

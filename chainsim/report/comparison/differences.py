@@ -220,7 +220,7 @@ def _money_rows(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
     runs = [summary.money for summary in summaries] if has_comparable_money(summaries) else []
     lines = [{line.asset: line for line in money.totals} for money in runs]
     for asset, (column, heading) in product(_keys(lines), wording.HEADINGS.items()):
-        parts = [by_asset.get(asset, Line(asset=asset)).part(column) for by_asset in lines]
+        parts = [by_asset.get(asset, Line(asset=asset)).shown(column) for by_asset in lines]
         if any(parts):
             texts = tuple(
                 f"{wording.value(money, part, asset)} ({part.count:,})" if part else "0"

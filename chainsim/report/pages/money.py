@@ -104,7 +104,7 @@ def _worst_first(money: Settlements, lines: Iterable[Line]) -> list[Line]:
 
 def _cell(money: Settlements, line: Line, column: Column, value: Callable[[Sum], str]) -> TotalCell:
     """Builds a cell, with a remark on its delayed part or on the part that faults didn't cause."""
-    total, up_to = line.part(column), "up to " if line.delayed.count > 1 else ""
+    total, up_to = line.shown(column), "up to " if line.delayed.count > 1 else ""
     delay = f"delayed by {up_to}{long_duration(line.longest_delay_us)}"
     if line.delayed_anyway == line.delayed:
         delay += f", {ANYWAY}"
@@ -136,6 +136,8 @@ def _notes(summary: RunSummary) -> Iterator[str]:
         yield "an exchange of two currencies counts in both"
     if any(total.kind == "refund" for total in money.details.totals):
         yield "the totals have only the refunds that were late or failed, as payments of the issuer"
+    if money.count("cash_supply"):
+        yield "cash that was issued or withdrawn on time is counted, but adds no value"
     if money.count("delayed"):
         yield "“Delayed” is later than planned, but not after any deadline"
     if money.count("late"):

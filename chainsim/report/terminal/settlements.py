@@ -27,7 +27,7 @@ def settlements_view(money: Settlements, dot: str, is_cut_short: bool) -> Iterat
     totals = borderless_table("", ">", ">", header=False)
     for line in money.totals:
         for column in (column for column in COLUMNS if line.part(column)):
-            part, label = line.part(column), wording.column_heading(money, column, is_cut_short)
+            part, label = line.shown(column), wording.column_heading(money, column, is_cut_short)
             cells = f"{part.count:,}", Text(wording.value(money, part, line.asset))
             totals.add_row(
                 label if column == "due" else f"  {label}", *cells, style=STYLES.get(column)

@@ -132,10 +132,13 @@ def log_delays(lines: Iterable[LogLine], day_us: int) -> LogDelays | None:
     longest_delays: list[tuple[int, int, LogLine]] = []  # a heap of (delay, -row number, line)
     unsettled: list[LogDelay] = []
     dates = set[str]()
+    waiting = 0
     for rows, line in enumerate((entry for entry in lines if entry.outcome != "skipped"), 1):
         dates.add(line.date)
         if line.outcome == "settled":
             settled += 1
+        elif line.outcome == "waiting":
+            waiting += 1
         if line.delay_us is not None:
             # A row counts as delayed after more than a minute on the log's clock.
             if line.delay_us * CLOCK_DAY_US > MINUTE_US * day_us:
@@ -154,6 +157,7 @@ def log_delays(lines: Iterable[LogLine], day_us: int) -> LogDelays | None:
         longest=worst,
         unsettled=tuple(unsettled),
         days=len(dates),
+        waiting=waiting or msgspec.UNSET,
     )
 
 

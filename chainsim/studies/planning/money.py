@@ -189,7 +189,7 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     def part(self, column: Column, asset: str) -> Sum:
         """The count and value of the settlements in ``asset`` that have one outcome (``column``),
         such as late. Both are zero if nothing was due in that asset."""
-        return next((total.part(column) for total in self.totals if total.asset == asset), Sum())
+        return next((total.shown(column) for total in self.totals if total.asset == asset), Sum())
 
     def value(self, column: Column, asset: str) -> str:
         """Formats the value that ``part`` returns."""

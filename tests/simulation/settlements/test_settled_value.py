@@ -22,6 +22,30 @@ def test_refunds_keep_their_rows_but_are_neither_due_nor_settled():
     assert {line.party for line in money.payers} == {"ann", "bob"}
 
 
+CASH_STEPS = [
+    {"at": "11h", "issue": "260 USD", "to": "north"},
+    {"at": "11h", "pay": "7 USD", "from": "south", "to": "ann"},
+    {"at": "12h", "redeem": "60 USD", "from": "north"},
+]
+
+
+def test_issued_and_withdrawn_cash_is_counted_but_is_no_settled_value():
+    expect = {"beside": "undisturbed"}
+    crash = {"kind": "crash", "node": "central-bank", "at": "630m", "for": "1h"}
+    money = run(steps=CASH_STEPS, workload=[DAYS], faults=[crash], expect=expect).summary.money
+    [line] = money.totals
+    assert (line.settled, line.shown("on_time")) == (Sum(1, 7_00), Sum(3, 7_00))
+    assert money.harm().value_due == money.curve().points[-1].settled == 7_00
+    # The delayed issue is still held up, so it is part of the day's value for that purpose.
+    assert (money.hold_up().value_held_up, money.hold_up().day_value) == (260_00, 267_00)
+
+
+def test_issued_cash_that_comes_late_is_late_but_is_no_settled_value():
+    crash = {"kind": "crash", "node": "central-bank", "at": "630m", "for": "10h"}
+    money = run(steps=CASH_STEPS[:2], workload=[DAYS], calendar=HOURS, faults=[crash]).summary.money
+    assert (money.totals[0].late, money.totals[0].settled) == (Sum(1, 260_00), Sum(1, 7_00))
+
+
 @pytest.fixture(scope="module")
 def late_offer():
     """The central bank misses Tuesday's settlement, and service stops only on Wednesday."""

@@ -232,6 +232,14 @@ def test_a_long_absence_of_the_central_bank_misses_the_objective_if_business_wai
     assert [objective.is_met for objective in objectives[:1]] == ([] if is_met is None else [False])
 
 
+def test_a_count_of_delays_is_a_lower_bound_while_a_settlement_still_waits():
+    faults = 'faults=["crash cedar at=10:00:00 for=1h", "crash alder.desk at=14:00:00 for=2h"]'
+    faults = faults.replace("at=", "at=2027-03-11T")
+    summary = run(faults, "duration=2027-03-11T15:45:00")
+    assert summary.money.has_waiting_rows
+    assert "at least 1 of " in told(summary)
+
+
 def test_the_close_of_a_day_that_was_never_opened_is_no_resumption():
     fault = {"kind": "crash", "node": "cb", "at": "2027-05-03T16:00:00", "for": "100h"}
     run = chainsim.run(AUCTION, {"faults": [fault], "duration": "2027-05-04T20:00:00"})

@@ -66,6 +66,6 @@ def value_by_state(
         "blocked": stopped,
         "held": held,
         "late": {line.asset: line.late for line in lines},
-        "on_time": {line.asset: line.on_time for line in lines},
+        "on_time": {line.asset: line.shown("on_time") for line in lines},
         "open": {line.asset: line.open - held[line.asset] for line in lines},
     }

@@ -86,7 +86,7 @@ def value(summary: Settlements, part: Sum, asset: str, *, is_exact: bool = True)
 
 def values(summary: Settlements, part: Part, limit: int | None = None) -> str:
     """The value of one part in each asset, or in the first ``limit`` ones; empty without rows."""
-    return in_assets(summary, {line.asset: line.part(part) for line in summary.totals}, limit)
+    return in_assets(summary, {line.asset: line.shown(part) for line in summary.totals}, limit)
 
 
 def is_commodity(summary: Settlements, asset: str) -> bool:
@@ -117,7 +117,7 @@ def outcomes(
 ) -> Iterator[tuple[Column, str]]:
     """Yield a phrase for each outcome of a line that has rows: ``2 late (5.00 EUR)``."""
     for column in COLUMNS[1:]:
-        if part := line.part(column):
+        if part := line.shown(column):
             worth = value(summary, part, line.asset)
             yield (
                 column,
@@ -336,7 +336,8 @@ def delayed(summary: Settlements) -> str:
     delays = delays_by_faults(summary)
     if not delays.settlements:
         return ""
-    words = f"{in_assets(summary, delays.sums)} was {delays.predicate}"
+    bound = "at least " if summary.has_waiting_rows else ""
+    words = f"{bound}{in_assets(summary, delays.sums)} was {delays.predicate}"
     if summary.is_compared:
         words += " because of the faults"
     return f"{words}, but met its deadline" if summary.details.had_deadlines else words

@@ -340,7 +340,8 @@ def _delay_clause(summary: RunSummary) -> str:
         prefix = "with or without the faults, " if summary.effective_faults else ""
     if not delays.settlements:
         return ""
-    count = f"{delays.settlements:,} of {plural(money.count('due'), 'settlement')}"
+    bound = "at least " if money.has_waiting_rows else ""
+    count = f"{bound}{delays.settlements:,} of {plural(money.count('due'), 'settlement')}"
     words = f"{prefix}{count} {'were' if delays.settlements > 1 else 'was'} {delays.predicate}"
     if _has_settled_all(summary) and money.details.had_deadlines:
         return f"{words} without missing a deadline"

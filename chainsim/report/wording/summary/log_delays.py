@@ -12,7 +12,8 @@ def delay_lines(log: LogDelays, limit: int) -> list[str]:
     to ``limit`` of the most delayed ones."""
     head = f"{log.settled:,} of {plural(log.rows, 'row')} settled"
     if log.settled:
-        head += f", {log.delayed:,} delayed by over a minute"
+        bound = "at least " if log.waiting else ""
+        head += f", {bound}{log.delayed:,} delayed by over a minute"
     lines = [head]
     # ``longest`` may also have payments that took at most a minute, which don't count as delayed.
     delayed = log.longest[: log.delayed]

@@ -62,10 +62,17 @@ class HeldAmount(NamedTuple):
     settle later."""
     senders: Senders = ()
     """The senders of the settlement that ended the wait. In a sale, that may be another bid."""
+    changes_cash_supply: bool = False
 
     @property
     def length_us(self) -> int:
         return self.until_us - self.from_us
+
+
+class _SupplyChange(NamedTuple):
+    """The key of a business that issues or withdraws cash."""
+
+    business: Hashable
 
 
 class HoldUpRule:
@@ -109,7 +116,7 @@ class DayValues:
         self._values: Final = defaultdict[tuple[int, str], Counter[str]](Counter)
         for row in table.rows:
             day = table.day_of(row)
-            if day is None or row.is_void or row.is_routine_refund:
+            if day is None or row.is_void or row.is_routine_refund or row.changes_cash_supply:
                 continue
             for account in row.amounts:
                 for asset, minor in row.by_asset(account, row.value(account), valuation):
@@ -150,7 +157,9 @@ def _waits_in(table: SettlementTable, valuation: Valuation) -> Iterator[HeldAmou
     debts = _debts(table)
     for (business, asset), flow in expected.items():
         owed = _cap_flow(flow, debts[business]) if business in debts else flow
-        yield from _match_waits(asset, owed, actual.get((business, asset), []))
+        for wait in _match_waits(asset, owed, actual.get((business, asset), [])):
+            is_supply = isinstance(business, _SupplyChange)
+            yield wait._replace(changes_cash_supply=True) if is_supply else wait
 
 
 def _debts(table: SettlementTable) -> dict[Hashable, int]:
@@ -202,6 +211,8 @@ def _flows(
         executed_us = _call_executed_us(row) if row.is_of_contract else None
         for account, comparison in row.comparisons.items():
             business = business_key(row, next(positions))
+            if row.changes_cash_supply:
+                business = _SupplyChange(business)
             plan = table.intended_us(row), senders_of(table, row, account)
             if comparison.settled_us is not None:
                 for asset, minor in row.by_asset(account, comparison.value, valuation):
@@ -256,6 +267,8 @@ def _hold_up(
     carried = [
         wait for wait in at_peak if days.day_of(min(wait.from_us, wait.intended_us)) != peak_day
     ]
+    # A day's value leaves out changes of the cash supply, but must cover what is held up.
+    of_supply = [wait for wait in at_peak if wait.changes_cash_supply and wait not in carried]
     hold_up = HoldUp(
         asset=unit,
         value_held_up=_value(at_peak, valuation),
@@ -263,7 +276,7 @@ def _hold_up(
         duration_us=max((wait.length_us for wait in settled), default=0),
         mean_wait_us=_mean_wait_us(settled, valuation),
         never_settled=_value(endless, valuation),
-        day_value=days.at(peak_us, unit),
+        day_value=days.at(peak_us, unit) + _value(of_supply, valuation),
         carried_over=_value(carried, valuation) or UNSET,
     )
     if any(wait.asset != unit for wait in at_peak):

@@ -143,7 +143,7 @@ def _harms(
                     tally.urgent = tally.urgent or _Tally()
                     counting.append(tally.urgent)
                 for sums in counting:
-                    if not row.is_routine_refund:
+                    if row.is_value_due:
                         sums.values["due"][asset] += minor or 0
                     if not is_forbidden:
                         sums.add(column, asset, minor, delay_us, waits)

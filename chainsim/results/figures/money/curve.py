@@ -29,7 +29,8 @@ class _Settled:
         self._valuation: Final = valuation
         amounts = defaultdict[str, Counter[int]](Counter)
         for row in table.rows:
-            if (settled_us := row.settled_us) is None or row.kind == "refund":
+            settled_us = row.settled_us
+            if settled_us is None or row.kind == "refund" or row.changes_cash_supply:
                 continue
             for account in row.amounts:
                 for asset, minor in row.by_asset(account, row.value(account), valuation):

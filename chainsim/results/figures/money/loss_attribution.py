@@ -76,7 +76,8 @@ def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
         return ()
     day_values = Counter[tuple[int | None, str]]()
     for row in table.rows:
-        if row.outcome in COLUMN_OF and not row.is_routine_refund:
+        is_delayed_supply = row.changes_cash_supply and row.is_delayed
+        if row.outcome in COLUMN_OF and (row.is_value_due or is_delayed_supply):
             value = sum(row.value(account) or 0 for account in row.amounts)
             day_values[table.day_of(row), row.asset] += value
     setbacks = [_setback(group, table, day_values) for group in groups.values()]

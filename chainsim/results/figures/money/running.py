@@ -27,7 +27,7 @@ from chainsim.results.values.spans import Spans
 
 LOOK_AHEAD: Final = 20
 """The number of upcoming payments that get a row before they are due."""
-_PARTS: Final[tuple[Part, ...]] = (*COLUMNS, "delayed")
+_PARTS: Final[tuple[Part, ...]] = (*COLUMNS, "delayed", "cash_supply")
 """The sums in a ``Line``, which holds the totals of one asset."""
 
 

@@ -64,6 +64,10 @@ def summarise_settlements(table: SettlementTable, *, with_parties: bool = True) 
         row_parts += ("delayed",) if row.is_delayed else ()
         if row.kind == "refund" and row.outcome == "late":
             row_parts += ("late_refunds",)
+        if row.changes_cash_supply and row.outcome == "on-time":
+            row_parts += ("cash_supply",)
+        if row.changes_cash_supply and row.outcome == "late":
+            row_parts += ("late_cash_supply",)
         for account in row.amounts:
             parts = (*row_parts, *_baseline_parts(row, account)) if is_compared else row_parts
             harm = (other.harm or 0) if (other := row.comparisons.get(account)) else 0

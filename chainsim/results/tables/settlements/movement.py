@@ -200,6 +200,18 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         return self.kind == "refund" and self.outcome not in BREACHES
 
     @property
+    def changes_cash_supply(self) -> bool:
+        """Whether the rows issue new cash, or withdraw cash. No party pays another with them, so
+        they are no settled value."""
+        return self.kind in ("mint", "burn") and bool(self.currency)
+
+    @property
+    def is_value_due(self) -> bool:
+        """Whether the rows count in the value that was due. Refunds and changes of the cash supply
+        count only if they are late or fail."""
+        return self.outcome in BREACHES or not (self.kind == "refund" or self.changes_cash_supply)
+
+    @property
     def delay_us(self) -> int | None:
         """The time from the planned settlement to the actual one."""
         settled_us, planned_us = self.settled_us, self.plan.start_us

@@ -220,6 +220,9 @@ class LogDelays(msgspec.Struct, frozen=True, kw_only=True):
     """The first rows that were refused, failed or still wait."""
     days: int = 0
     """The number of dates on which the log has rows; 0 up to release 0.10.0."""
+    waiting: int | msgspec.UnsetType = msgspec.UNSET
+    """The number of rows that still wait, and so are not in ``delayed``. Unset if there is none,
+    and up to release 0.20.0."""
 
 
 class Settlement(msgspec.Struct, frozen=True, kw_only=True):

@@ -35,7 +35,8 @@ Kind = Literal[
 """The kind of a row of the table of settlements, and when the row is due.
 
 - ``transfer``, ``mint``, ``burn``, ``seizure``: Cash, securities or metal that one transaction
-  moves. It is due at the end of the day for which it is planned.
+  moves. It is due at the end of the day for which it is planned. Cash that is minted or burnt is
+  no settled value.
 - ``payment``: A queued payment. It is due at the end of its planned day, or at its own deadline if
   that is earlier.
 - ``trade``: Cash against securities, metal or a second currency. It is due at the end of its

@@ -38,8 +38,9 @@ COLUMN_OF: Final[dict[Outcome, Column]] = {
 
 Breach = Literal["failed", "late"]
 Part = Literal[
-    Column, "delayed", "late_anyway", "failed_anyway", "delayed_anyway", "extra", "late_refunds"
-]
+    Column, "delayed", "late_anyway", "failed_anyway", "delayed_anyway", "extra", "late_refunds",
+    "cash_supply", "late_cash_supply",
+]  # fmt: skip
 
 
 class Sum(msgspec.Struct, frozen=True, gc=False):
@@ -92,11 +93,24 @@ class Line(msgspec.Struct, frozen=True, kw_only=True):
     """Set in the one line of ``Settlements.payers`` that counts unsold securities."""
     late_refunds: Sum | msgspec.UnsetType = msgspec.UNSET
     """The refunds in ``late``; set if there are any."""
+    cash_supply: Sum | msgspec.UnsetType = msgspec.UNSET
+    """The issues and withdrawals of cash in ``on_time``; set if there are any."""
+    late_cash_supply: Sum | msgspec.UnsetType = msgspec.UNSET
+    """The same in ``late``."""
 
     @property
     def settled(self) -> Sum:
-        """The rows that settled, on time or late. A refund is no settled value."""
-        return self.on_time + self.late - self.part("late_refunds")
+        """The rows that settled, on time or late. Refunds, and cash that is issued or withdrawn,
+        are no settled value."""
+        late = self.late - self.part("late_refunds") - self.part("late_cash_supply")
+        return self.on_time - self.part("cash_supply") + late
+
+    def shown(self, name: Part) -> Sum:
+        """A part as tables show it. Cash that was issued or withdrawn on time is counted, but adds
+        no value."""
+        if name not in ("due", "on_time"):
+            return self.part(name)
+        return self.part(name) - Sum(value=self.part("cash_supply").value)
 
     def part(self, name: Part) -> Sum:
         part = getattr(self, name)
@@ -189,7 +203,8 @@ class HoldUp(msgspec.Struct, frozen=True, kw_only=True):
     never_settled: int = 0
     """The part of this value that had not settled when the run ended."""
     day_value: int = 0
-    """The value that is due without the faults on the day of the peak."""
+    """The value that is due without the faults on the day of the peak. Issued or withdrawn cash
+    counts only if it is held up."""
     carried_over: int | msgspec.UnsetType = msgspec.UNSET
     """The part of the value held up that is from earlier days, and so no part of ``day_value``."""
     converted_from: dict[str, int] | msgspec.UnsetType = msgspec.UNSET
@@ -272,8 +287,9 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """Currencies come first. For each ``asset``: ``due``, ``on_time``, ``late``, ``failed`` and
     ``open``; ``delayed``, a part of ``on_time``, with ``longest_delay_us``; ``late_anyway``,
     ``failed_anyway`` and ``delayed_anyway``, which also occur without the faults or are no net
-    loss; ``extra``; and any ``late_refunds``, a part of ``late``. Each total has a ``count``, a
-    ``value``, and the number of rows whose value is ``unknown``."""
+    loss; ``extra``; any ``late_refunds``, a part of ``late``; and any ``cash_supply`` and
+    ``late_cash_supply``, the parts of ``on_time`` and ``late`` that issue or withdraw cash. Each
+    total has a ``count``, a ``value``, and the number of rows whose value is ``unknown``."""
     payers: tuple[Line, ...] = ()
     """The same totals by the party that was to pay, for the 30 worst-hit parties of each asset. An
     entry with an empty ``party`` sums the others, and one marked ``is_unsold`` the unsold
@@ -404,6 +420,11 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
             setback.result in outcomes and setback.origin == "faults"
             for setback in self.setbacks or ()
         )
+
+    @property
+    def has_waiting_rows(self) -> bool:
+        """Whether open rows have begun to wait, so that a count of delays may be too low."""
+        return bool(self.count("open")) and any(harm.at_least for harm in self.total_harm)
 
     @property
     def waits_only_for_orders(self) -> bool:
