@@ -33,6 +33,7 @@ class WorstCase(NamedTuple):
     """The run that decides one limit under one choice of the varied ``settings``."""
 
     settings: Point
+    figure: str
     asset: str
     """The asset in which the limit is stated."""
     row: RunRow
@@ -63,6 +64,7 @@ def worst_cases(scenarios: Mapping[Point, Scenario], ranking: Ranking) -> Iterat
             cases = (
                 WorstCase(
                     settings,
+                    metric.name,
                     asset,
                     row,
                     limit_line(metric, scenario, {}, row.money.settlements, (), None),
@@ -79,7 +81,7 @@ def _severity(case: WorstCase, ranking: Ranking) -> tuple[int, ...]:
     row = case.row
     return (
         not case.verdict.ok,
-        row.value(case.verdict.figure, case.asset) or 0,
+        row.value(case.figure, case.asset) or 0,
         not row.is_screened,
         *ranking.badness(row, case.asset),
         ranking.outage(row).is_institution,

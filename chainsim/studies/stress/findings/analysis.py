@@ -347,12 +347,12 @@ class Analysis:
         if not case.verdict.ok:
             verdict = "unconfirmed" if case.row.is_screened else "breached"
         return Limit(
-            figure=case.verdict.figure,
+            figure=case.figure,
             wanted=case.verdict.shown.wanted,
             settings=case.settings,
             verdict=verdict,
             outage=self.outage(case.row, case.asset),
-            value=case.row.value(case.verdict.figure, case.asset),
+            value=case.row.value(case.figure, case.asset),
             got=case.verdict.shown.got,
         )
 
