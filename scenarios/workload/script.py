@@ -8,7 +8,7 @@ readable items of an array.
 """
 
 import datetime
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Annotated, Any, Final
 
 import msgspec
@@ -215,7 +215,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
         return self._changes_of(context.keys, "PRICE_FIX")
 
     def pricing_steps(self, context: Context, series: Series) -> Iterator[PricingStep]:
-        for at_us, sender, body, *_ in self._changes_of(context.keys, *PRICING_TYPES):
+        for at_us, sender, body, *_ in self._changes_of(context.keys, "RATE_FIX", *PRICING_TYPES):
             yield PricingStep(at_us, sender, body)
 
     def rate_fixings(self, context: Context) -> Iterator[PricingStep]:
@@ -230,16 +230,12 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 if isinstance(party, str):
                     yield party, step
 
-    def replaces_key(self, party: str, until_us: int) -> bool:
-        """Whether a step up to this time rotates a party's key, or states a key for it."""
-        for step in self._accepted("KEY_ROTATE", "KEY_RECOVER", "PARTY_REGISTER"):
-            if step.tx == "KEY_ROTATE":
-                replaces = step.from_ == party
-            else:
-                replaces = "public_key" in step.body and step.body.get(KEY_OWNERS[step.tx]) == party
-            if replaces and step.at <= until_us:
-                return True
-        return False
+    def key_changes(self, party: str) -> Iterator[Step]:
+        """Yield the steps that give a party a key, unless they expect a refusal."""
+        for step in self._accepted("KEY_ROTATE", *KEY_OWNERS):
+            is_rotation = step.tx == "KEY_ROTATE"
+            if party == (step.from_ if is_rotation else step.body.get(KEY_OWNERS[step.tx])):
+                yield step
 
     def _accepted(self, *types: str) -> Iterator[Step]:
         """The well-formed steps of some transaction types, except those that expect a refusal."""
@@ -301,21 +297,29 @@ def _body_problems(step: Step, base: str, context: Context) -> list[ScenarioErro
     return errors
 
 
-def _derives_key(step: Step, workloads: Iterable[Workload]) -> bool:
-    """Whether the simulator must derive a new key for a step: a KEY_RECOVER that states no key.
-
-    The exception is a party whose key an earlier step has replaced. Its KEY_RECOVER restores the
-    original key instead.
-    """
-    if step.tx != "KEY_RECOVER" or "public_key" in step.body or not step.may_succeed:
-        return False
-    scripts = (workload for workload in workloads if isinstance(workload, Script))
-    return not any(script.replaces_key(step.body["party"], step.at) for script in scripts)
+def _has_original_key(party: str, recovery: Step, context: Context) -> bool:
+    """Whether a party has its original key when the step ``recovery`` is sent."""
+    scripts = (workload for workload in context.workloads if isinstance(workload, Script))
+    changes = (step for script in scripts for step in script.key_changes(party))
+    original, has_original = context.keys.party(party).public_key.hex(), True
+    for step in sorted(changes, key=lambda step: step.at):
+        if step is recovery or step.at > recovery.at:
+            break
+        if step.tx == "KEY_ROTATE":
+            has_original = False
+        elif "public_key" in step.body:
+            has_original = step.body["public_key"] == original
+        elif step.tx == "KEY_RECOVER":
+            has_original = not has_original
+    return has_original
 
 
 def _with_recovered_key(step: Step, context: Context) -> Step:
-    """Fills in the new public key of a KEY_RECOVER that needs one."""
-    if not _derives_key(step, context.workloads):
+    """Give a KEY_RECOVER that states no key a new one. If the party's original key has been
+    replaced, the step is left as it is, and so restores that key."""
+    if step.tx != "KEY_RECOVER" or "public_key" in step.body or not step.may_succeed:
+        return step
+    if not _has_original_key(step.body["party"], step, context):
         return step
     key = context.keys.recovered(step.body["party"], step.at).public_key
     return msgspec.structs.replace(step, body={**step.body, "public_key": key.hex()})

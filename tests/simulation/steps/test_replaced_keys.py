@@ -76,6 +76,13 @@ def test_a_failed_step_does_not_execute_once_the_key_is_restored() -> None:
     assert chainsim.run(market(*steps, more=balance)).ok
 
 
+def test_recoveries_without_a_key_lock_out_and_restore_in_turn() -> None:
+    recoveries = recovery("3s"), recovery("8s"), recovery("12s"), recovery("16s")
+    payments = (payment(at, more=', expect_code = "any"') for at in ("10s", "14s", "18s"))
+    balance = 'expect.balance = [{ account = "ann", amount = "6 USD" }]'
+    assert chainsim.run(market(*recoveries, *payments, more=balance)).ok
+
+
 def test_a_request_that_executed_just_before_the_replacement_gets_its_result() -> None:
     slow_replies = 'faults = ["link to=ann latency=3s at=1s for=2s"]'
     assert chainsim.run(market(recovery(), payment("2s"), more=slow_replies)).ok
