@@ -19,6 +19,8 @@ from scenarios.workload.steady import Steady
 from scenarios.workload.trades import SPREAD
 from scenarios.workload.verbs import planner_after, surroundings_of
 
+_USUAL_STEP_US: Final = 2_000_000
+"""The time that is allowed for a step to become final."""
 _USUAL_LOWEST_E4: Final = 940_000
 _USUAL_HIGHEST_E4: Final = 980_000
 """The bounds of the price that a workload omits, before rules version 13."""
@@ -48,7 +50,7 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
     price with accrued interest, or 94 before rules version 13."""
     highest: Price | None = None
     """The highest price. Left out: 0.5 % above the current one, or 98 before rules version 13."""
-    step: Duration = 2_000_000
+    step: Duration = _USUAL_STEP_US
     """The time from proposal to acceptance, and from there to settlement."""
     deadline: Duration = 60_000_000
     """The time from a trade's proposal to its expiry."""
@@ -72,16 +74,24 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
         return (self.each - 1) * self.step
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        steps = sorted(self._steps(context), key=lambda item: item.at_us)
-        yield from (item for item in steps if item.at_us < context.duration_us)
+        yield from sorted(self._steps(context), key=lambda item: item.at_us)
+
+    def _can_finish(self, at_us: int, context: Context) -> bool:
+        """Whether a trade that begins at ``at_us`` can finish within the run. An earlier ``stop``
+        is the user's choice, and leaves out only the trades whose last step would never be sent."""
+        margin_us = max(self.step, _USUAL_STEP_US) if self.stop >= context.duration_us else 0
+        return at_us + self.last_step_us + margin_us < context.duration_us
 
     def _steps(self, context: Context) -> Iterator[Submission]:
         stream = context.stream("dvp")
         series = context.definitions()[self.series].series
-        surroundings, prices = surroundings_of(context), None
+        surroundings, terms = surroundings_of(context), None
         if self._takes_current_price(context):
-            prices = planner_after(context, len(context.workloads)).prices
+            terms = planner_after(context, len(context.workloads)).terms
         for count, at_us in enumerate(self.arrival_times(context), 1):
+            # A trade that the end of the run cuts short would look like a failure.
+            if not self._can_finish(at_us, context):
+                return
             first = stream.below(len(self.between))
             # Any party but the seller.
             second = (first + 1 + stream.below(len(self.between) - 1)) % len(self.between)
@@ -162,6 +172,9 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         yield from context.series_problems("series", self.series, self.start)
         yield from self.period_problems(context)
+        if self.start < context.duration_us and not self._can_finish(self.start, context):
+            problem = "no trade can finish before the end of the run; lower step, or raise duration"
+            yield ScenarioError("step", problem, only_new_runs=True)
         if len(self.between) < 2:
             yield ScenarioError("between", "expected at least two parties")
         for index, party in enumerate(self.between):

@@ -52,7 +52,7 @@ class Steady(Workload, frozen=True, kw_only=True):
     within_hours: bool | None = None
     """Whether the load pauses outside ``calendar.hours``. Left out: false if both ``start`` and
     ``stop`` are given, otherwise true. The load always pauses on weekends and holidays. ``dvp`` and
-    ``trades`` start only trades that can finish before the close."""
+    ``trades`` start only trades that can finish before the close and the run's end."""
     plan_until: Time | None = None
     """The ``stop`` for which random arrivals are drawn, if the load was stopped earlier. A saved
     live run states it after ``rate`` was typed, so that the arrivals until then stay the same."""

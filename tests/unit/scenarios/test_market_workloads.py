@@ -95,6 +95,20 @@ class TestDvp:
             "DVP_CANCEL": {"OK": 5},
         }
 
+    @pytest.mark.slow
+    @pytest.mark.parametrize(
+        ("field", "last"),
+        [("", "DVP_SETTLE"), ('step = "10ms"', "DVP_SETTLE"), ("queue = true", "DVP_MATCH")],
+    )
+    def test_dvp_without_stop_starts_only_trades_that_finish(self, field: str, last: str) -> None:
+        load = TRADES.replace('stop = "11s"', field).replace("cancel_one_in = 4", "units = 1")
+        found = codes(BASE.replace('"80s"', '"8s"') + load.replace("2/s", "10/s"))
+        assert found["DVP_PROPOSE"] == found[last]
+
+    def test_dvp_is_refused_if_no_trade_can_finish(self) -> None:
+        with pytest.raises(ScenarioErrors, match="step: no trade can finish"):
+            load_text(BASE + TRADES + 'step = "40s"')
+
     def test_dvp_plan_is_determined_by_the_seed(self) -> None:
         first, again = (load_text(BASE + TRADES, seed=seed) for seed in (7, 7))
         assert plan(first) == plan(again) != plan(load_text(BASE + TRADES, seed=8))
