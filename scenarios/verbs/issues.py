@@ -24,7 +24,8 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4, round_half_up
-from nodes.ledger.instruments.registry import auction_rules
+from nodes.ledger.instruments.quotes import cost_of
+from nodes.ledger.instruments.registry import auction_rules, awaits_coupon
 from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.request_checks.access import access_row_for
 from nodes.ledger.values.records import Account, Series
@@ -33,7 +34,7 @@ from scenarios.values.units import show_duration
 from scenarios.verbs.cash_accounts import CashAccounts
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part, authority
-from scenarios.verbs.planned_prices import PlannedPrices
+from scenarios.verbs.planned_terms import PlannedTerms
 from scenarios.verbs.prices import MAX_COMMODITY_PRICE, in_e4, stated_price_e4
 from scenarios.verbs.reports import Reports
 from scenarios.verbs.spec import Need, Verb, VerbError
@@ -69,7 +70,7 @@ class Issues:
         names: Names,
         cash_accounts: CashAccounts,
         reports: Reports,
-        prices: PlannedPrices,
+        terms: PlannedTerms,
         notes: list[tuple[Verb, str]],
     ) -> None:
         """``surroundings`` describes the market and the other workloads. If a verb is carried out
@@ -79,7 +80,7 @@ class Issues:
         self._names: Final = names
         self._cash_accounts: Final = cash_accounts
         self.reports: Final = reports
-        self._planned_prices: Final = prices
+        self._terms: Final = terms
         self._notes: Final = notes
         self._deposits: Final[dict[str, _Deposits]] = defaultdict(_Deposits)
         """Commodity series -> its issues so far."""
@@ -127,7 +128,7 @@ class Issues:
         at_us = max(at_us, self._surroundings.first_issue_us)
         if series.metal:
             first, *rest = self._mint_parts(verb, money, account, at_us)
-        elif self._is_auctioned(verb, series, account):
+        elif self._is_auctioned(verb, self._in_force(series, at_us), account):
             first, *rest = self._auction_parts(verb, id_, money, account, at_us)
         else:
             first, *rest = self._offer_parts(verb, id_, money, account, at_us)
@@ -135,6 +136,9 @@ class Issues:
             note = "sells the bill at face value; give a `price` below 100 for a discount"
             self._notes.append((verb, note))
         return [replace(first, at_us=at_us), *rest]
+
+    def _in_force(self, series: Series, at_us: int) -> Series:
+        return self._terms.in_force(series, self._terms.moment_of_verb(at_us))
 
     def _is_at_par_by_default(self, verb: Verb, series: Series, at_us: int) -> bool:
         if (verb.price, verb.rate) != (None, None) or series.id in self._surroundings.prices:
@@ -145,7 +149,7 @@ class Issues:
         """The price that an issue states, or else the current one, if there is one."""
         day = self._surroundings.date_at(at_us)
         if verb.price is None or isinstance(verb.price, str):
-            current_e4 = self._planned_prices.for_verb(series, at_us, day)
+            current_e4 = self._terms.price_e4(series, self._terms.moment_of_verb(at_us), day)
         else:
             current_e4 = None
         if verb.price is not None:
@@ -188,13 +192,14 @@ class Issues:
     def _fixing_parts(self, verb: Verb, series: Series, at_us: int) -> list[Part]:
         """The transaction that fixes the day's price of a commodity, if the verb must send one. The
         ledger needs that price to check a mint against the cap on the value of all issues."""
-        prices, surroundings = self._planned_prices, self._surroundings
-        if not prices.follows_market(series, surroundings.after_fixings_us(at_us)):
+        terms, surroundings = self._terms, self._surroundings
+        moment = terms.moment_of_verb(at_us)
+        if not terms.follows_market(series, moment.sent_us):
             return self._first_fixing_parts(verb, series, at_us)
-        current = prices.repeated_by_verb(series, at_us)
-        fixing = current if verb.price is None else prices.fixing(verb, series, at_us)
+        current = terms.repeated_fixing(series, moment)
+        fixing = current if verb.price is None else terms.fixing(verb, series, moment)
         if fixing is None:
-            prices.require_rate(series, at_us)
+            terms.require_rate(series, moment)
             return []
         key = series.metal, surroundings.today(at_us)
         # The ledger accepts only a recent price, so the day's first issue fixes the current one
@@ -210,7 +215,7 @@ class Issues:
         """The same before version 13 of the ledger's rules, which take one price for each day."""
         day = self._surroundings.today(at_us)
         key, date = (series.metal, day), self._days.date_of(day)
-        fixings, price = self._planned_prices.fixings, verb.price
+        fixings, price = self._terms.fixings, verb.price
         if isinstance(price, str):
             raise VerbError("price", "a change of price needs rules version 13; give a price")
         if price is None and series.id in self._surroundings.prices:
@@ -249,8 +254,7 @@ class Issues:
         is_bank = self._names.roles[account.owner] == "dealer"
         if not (is_bank and rules.settlement_days) or series.sealed:
             return False
-        needs_rate = auction_rules(series).sets_coupon and not series.coupon_e4
-        return not rules.direct_offers or verb.rate is not None or needs_rate
+        return not rules.direct_offers or verb.rate is not None or awaits_coupon(series)
 
     def _auction_parts(
         self, verb: Verb, id_: str, face: tx.Money, account: Account, at_us: int
@@ -263,7 +267,7 @@ class Issues:
             # refuses it; the central bank would succeed.
             agent = sender
         rules = auction_rules(series)
-        by_rate = rules.by_yield or (rules.sets_coupon and not series.coupon_e4)
+        by_rate = rules.by_yield or awaits_coupon(self._in_force(series, at_us))
         quote_e4 = self._quote_e4(verb, series, at_us, by_rate=by_rate)
         opening = tx.AuctionOpen(id=id_, series=series.id, target=size, settlement_days=0)
         payer = self._cash_accounts.choose(verb, "to", series.currency, at_us)
@@ -285,7 +289,7 @@ class Issues:
             Part(agent, tx.AuctionAllot(auction=id_, allotments=())),
             Part(agent, settlement),
         )
-        need = self._cost(series, bid, self._surroundings.date_at(at_us))
+        need = self._cost(self._in_force(series, at_us), bid, self._surroundings.date_at(at_us))
         fallback = payer.fallback(need.asset, need.amount) if need else None
         return [
             Part(agent, opening, undo=undo),
@@ -296,7 +300,8 @@ class Issues:
         ]
 
     def _cost(self, series: Series, bid: tx.Bid, day: datetime.date) -> Need | None:
-        """The cash that a bid pays on ``day``; None if the ledger would refuse it anyway."""
+        """The cash that a bid pays on ``day``, under the terms that ``series`` has; None if the
+        ledger would refuse it anyway."""
         price_e4: Fraction | int = bid.price_e4 or PER_100_E4
         if bid.rate_e4 is not None and auction_rules(series).by_yield:
             ex = ex_coupons(series, self._days.closed, day)
@@ -304,8 +309,10 @@ class Issues:
                 price_e4 = bonds.price_at_yield_e4(series, day, bid.rate_e4, ex)
             except ValueError, ArithmeticError:
                 return None
-        cash = self._surroundings.cost(series, bid.amount, price_e4, day)
-        return Need(bid.cash_account, cash.asset, cash.amount)
+        elif bid.rate_e4 is not None:  # The bid sets the coupon, and pays its accrued interest.
+            series = replace(series, coupon_e4=bid.rate_e4)
+        genesis, closed = self._surroundings.genesis, self._days.closed
+        return Need(bid.cash_account, *cost_of(genesis, closed, series, bid.amount, price_e4, day))
 
     def _offer_parts(
         self, verb: Verb, id_: str, face: tx.Money, account: Account, at_us: int
@@ -342,7 +349,8 @@ class Issues:
             cash_account=payer.account,
             securities_account=account.id,
         )
-        cash = self._surroundings.cost(series, face.amount, offer.price_e4, date)
+        moment = self._terms.moment_of_verb(at_us)
+        cash = self._terms.cost(series, moment, face.amount, offer.price_e4, date)
         need = Need(order.cash_account, cash.asset, cash.amount)
         fallback = payer.fallback(cash.asset, cash.amount)
         settlement = tx.OfferSettle(offer=id_)

@@ -21,8 +21,13 @@ class Moment(NamedTuple):
     sent_us: int
     """The time, which for a verb is no earlier than the workloads' fixings of its day."""
     due_us: int
-    is_foreseen: bool = False
+    is_drafted: bool = False
     """Whether a verb's list is planned later, so that it follows other verbs of the same time."""
+
+    @classmethod
+    def at(cls, at_us: int) -> Moment:
+        """The moment of a workload's transaction, which doesn't wait for the day's fixings."""
+        return cls(at_us, at_us)
 
 
 class _Rate(NamedTuple):
@@ -50,8 +55,8 @@ class PlannedRates:
         """Take account of a ``fix`` of the home currency."""
         insort(self._of_verbs, _Rate(moment, per_usd_e4), key=attrgetter("moment"))
 
-    def forget_foreseen(self) -> None:
-        self._of_verbs = [rate for rate in self._of_verbs if not rate.moment.is_foreseen]
+    def forget_drafts(self) -> None:
+        self._of_verbs = [rate for rate in self._of_verbs if not rate.moment.is_drafted]
 
     @cached_property
     def _of_workloads(self) -> list[_Rate]:
@@ -64,7 +69,7 @@ class PlannedRates:
             if not isinstance(body, FxFixing) or (body.currency or home) != home:
                 continue
             if surroundings.takes_fixing(at_us, sender, body.date):
-                rates.append(_Rate(Moment(at_us, at_us), body.rate_e4, is_scripted=not is_daily))
+                rates.append(_Rate(Moment.at(at_us), body.rate_e4, is_scripted=not is_daily))
         return sorted(rates, key=attrgetter("moment"))
 
     def per_usd_e4(self, moment: Moment) -> int | None:

@@ -30,7 +30,7 @@ from scenarios.verbs.governance import Governance
 from scenarios.verbs.issues import Issues
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part
-from scenarios.verbs.planned_prices import PlannedPrices
+from scenarios.verbs.planned_terms import DueVerb, PlannedTerms, sets_quote
 from scenarios.verbs.price_day import with_price_day
 from scenarios.verbs.register import REGISTERED_TYPES, PlannedChange
 from scenarios.verbs.reports import Reports
@@ -59,9 +59,11 @@ class Planner:
         self.cash_accounts: Final = CashAccounts(surroundings, self.names)
         self.governance: Final = Governance(surroundings, self.names)
         self.reports: Final = Reports(surroundings, self.names, self.governance)
-        self.prices: Final = PlannedPrices(surroundings, self.names)
+        self.terms: Final = PlannedTerms(surroundings, self.names)
+        self.quoting: Final[list[DueVerb]] = []
+        """The verbs so far that set a price, a coupon or a rate, even if they had an error."""
         self._issues: Final = Issues(
-            surroundings, self.names, self.cash_accounts, self.reports, self.prices, self.notes
+            surroundings, self.names, self.cash_accounts, self.reports, self.terms, self.notes
         )
         credentials = Credentials(surroundings.genesis, self.names, self.governance)
         self._planning: Final = Planning(
@@ -71,7 +73,7 @@ class Planner:
             self._issues,
             self.governance,
             credentials,
-            self.prices,
+            self.terms,
         )
         self._foreseen: Final[list[Verb]] = []
         """Governance verbs (changes of parties, licences or validators) that ``foresee`` has
@@ -166,6 +168,8 @@ class Planner:
         if verb.reference and not planned.is_payment and len(key) > tx.MAX_REFERENCE:
             room = tx.MAX_REFERENCE - len(planned.owner) - 1
             raise VerbError("reference", f"expected a reference of at most {room} characters")
+        if sets_quote(verb):
+            self.quoting.append(DueVerb(verb, at_us))
         untimed = self._parts(verb, planned.id, at_us)
         if verb.reference:
             # The reference goes on the first transaction of the business itself, so that the ledger
@@ -205,7 +209,8 @@ class Planner:
         # expected to leave.
         if planned.is_governance or VERBS[verb.kind].may_upgrade(verb):
             self.governance.on_planned(verb, timed, at_us)
-        self.prices.note(verb, at_us)
+        if sets_quote(verb):
+            self.terms.note(DueVerb(verb, at_us))
         for part in timed:
             self.cash_accounts.note(PlannedChange(at_us, part.sender, part.body))
         return Expansion(planned, timed)

@@ -23,6 +23,7 @@ from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import AccountId
 from scenarios.values.derived_ids import fitted_id
 from scenarios.values.units import Quantity, Time, UnitError, ten_thousandths
+from scenarios.verbs.planned_rates import Moment
 from scenarios.verbs.register import PlannedChange
 from scenarios.verbs.surroundings import PricingStep
 from scenarios.workload.base import Context, Submission, Workload, size_problems
@@ -125,13 +126,13 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         series = context.definitions()[self.series].series
         # The reports of the vault's stock and the prices that any workload of the scenario plans.
         planner = planner_after(context, len(context.workloads))
-        reports, prices = planner.reports, planner.prices
+        reports, terms = planner.reports, planner.terms
         opening_stock = self._attestation(self.bars)
         fixings = self._fixings(context, series.metal)
         for number, (at_us, _) in enumerate(islice(context.days(self.start), self.count)):
             if fixing := fixings.get(at_us):
-                if fixing.usd_price_e4 or prices.is_fixed(series, at_us + _ATTEST_US):
-                    fixing = prices.repeated_at(series, at_us + _ATTEST_US) or fixing
+                if fixing.usd_price_e4 or terms.is_fixed(series, at_us + _ATTEST_US):
+                    fixing = terms.repeated_fixing(series, Moment.at(at_us + _ATTEST_US)) or fixing
                 yield Submission.of(at_us + _ATTEST_US, sbp, fixing)
             if number not in self.silent:
                 # Once the scenario has reported the real stock, a new attestation would hide a

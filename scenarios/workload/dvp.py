@@ -13,6 +13,7 @@ from scenarios.support.rng import Stream
 from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.derived_ids import account_id, fitted_id
 from scenarios.values.units import Duration, Price, UnitError, ten_thousandths
+from scenarios.verbs.planned_rates import Moment
 from scenarios.verbs.price_day import with_price_day
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
@@ -98,17 +99,16 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
             seller, buyer = self.between[first], self.between[second]
             name = fitted_id(self.series, f"/{context.index}/{count}")
             face = series.denomination * (1 + stream.below(self.units))
-            if prices is None:
+            if terms is None:
                 cash = self._cash_within_bounds(series, face, stream)
             else:
                 # The price is for the day of the acceptance, which decides who gets a coupon.
                 price_day = surroundings.date_at(at_us + self.step)
-                price_e4 = prices.at(series, at_us, price_day)
+                price_e4 = terms.price_e4(series, Moment.at(at_us), price_day)
                 if price_e4 is None:  # A commodity trades only once it has a price.
                     continue
-                cash = self._cash_near(
-                    surroundings.cost(series, face, price_e4, price_day), face, stream
-                )
+                cost = terms.cost(series, Moment.at(at_us), face, price_e4, price_day)
+                cash = self._cash_near(cost, face, stream)
             proposal = self._proposal(name, seller, buyer, face, cash, at_us)
             proposal, day = with_price_day(surroundings, proposal, at_us + self.step)
             yield replace(Submission.of(at_us, seller, proposal), priced_on=day)
@@ -200,7 +200,7 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
             yield ScenarioError("highest", "`lowest` must be above zero and no more than `highest`")
         series = context.series(self.series)
         if is_current and series and series.metal:
-            prices = planner_after(context, len(context.workloads)).prices
-            if prices.at(series, context.duration_us, series.issue_date) is None:
+            terms = planner_after(context, len(context.workloads)).terms
+            if terms.price_e4(series, Moment.at(context.duration_us), series.issue_date) is None:
                 problem = f"{series.id} has no price; give the series a `price`"
                 yield ScenarioError("series", problem)

@@ -36,7 +36,7 @@ from scenarios.errors import ScenarioError, unknown
 from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.units import Percent, Price, UnitError, ten_thousandths
-from scenarios.verbs.planned_prices import PlannedPrices
+from scenarios.verbs.planned_terms import PlannedTerms
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
 from scenarios.workload.outlook import Outlook
@@ -214,8 +214,8 @@ class _Planner:
         return chosen
 
     @cached_property
-    def _current_prices(self) -> PlannedPrices:
-        return planner_after(self._context, len(self._context.workloads)).prices
+    def _terms(self) -> PlannedTerms:
+        return planner_after(self._context, len(self._context.workloads)).terms
 
     def _value_e4(self, series: str, day: datetime.date, start_us: int) -> int:
         """A series' value as collateral on the day that begins at ``start_us``, in ten-thousandths
@@ -225,7 +225,8 @@ class _Planner:
         if not self._context.genesis.rules.market_prices:
             return PER_100_E4
         # Take the price that a sale at this time gets, so that a `fix` at 00:00 counts on its day.
-        price_e4 = self._current_prices.for_verb(self._definitions[series].series, start_us, day)
+        moment = self._terms.moment_of_verb(start_us)
+        price_e4 = self._terms.price_e4(self._definitions[series].series, moment, day)
         assert price_e4 is not None, "only a commodity can lack a price"
         # An extreme yield can give a value at which the ledger would refuse the terms or the draws.
         return min(max(round_half_up(Fraction(price_e4)), 1), MAX_PRICE * UNIT_E4)

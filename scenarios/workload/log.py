@@ -269,7 +269,7 @@ class _Planner:
             raise BadRow("urgent", "only payments can be urgent, but this row delivers securities")
         deadline_us = self._deadline_us(row, at_us)
         if row.is_trade:
-            return at_us, *self._trade(index)
+            return at_us, *self._trade(index, at_us)
         # The row moves either securities or cash. Only cash can wait in the ledger's queue.
         if row.quantity is not None:
             moved = directory.securities(row.quantity)
@@ -326,7 +326,7 @@ class _Planner:
             raise BadRow("deadline", text)
         return deadline_us
 
-    def _trade(self, index: int) -> tuple[str, tx.DvpPropose]:
+    def _trade(self, index: int, at_us: int) -> tuple[str, tx.DvpPropose]:
         """The seller, and its proposal of delivery versus payment. Raises ``BadRow``."""
         row, directory = self._log.rows[index], self._directory
         assert row.quantity is not None
@@ -345,7 +345,7 @@ class _Planner:
             cash = directory.cash(row.amount)
         else:
             cash = directory.cost(
-                face, row.clean_price, row.dirty_price, row.settlement_date or day
+                face, row.clean_price, row.dirty_price, at_us, row.settlement_date or day
             )
         seller = directory.account(row.from_, face.asset, "from")
         buyer = directory.account(row.to, face.asset, "to")

@@ -9,12 +9,14 @@ import datetime
 from collections.abc import Iterable
 from decimal import Decimal
 from fractions import Fraction
+from functools import cached_property
 from typing import Final
 
 from nodes.ledger.conventions.calendar import is_business_day
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.instruments.schedule import ex_coupons
+from nodes.ledger.outcomes.current_prices import has_open_terms
 from nodes.ledger.transactions import Money
 from nodes.ledger.values.records import MAX_AMOUNT, Account
 from scenarios.errors import (
@@ -29,8 +31,11 @@ from scenarios.syntax.party_names import NameIndex
 from scenarios.values.derived_ids import account_id
 from scenarios.values.money import parse_amount
 from scenarios.values.units import CLOCK_DAY_US, show_duration
+from scenarios.verbs.planned_rates import Moment
+from scenarios.verbs.planned_terms import PlannedTerms
 from scenarios.workload.base import Context
 from scenarios.workload.days import Days
+from scenarios.workload.verbs import planner_after
 
 AS_DEALERS: Final = 'defaults = { role = "dealer" }'
 """The option of a log file that registers each unknown name as a dealer, that is, a bank."""
@@ -119,6 +124,7 @@ class LogDirectory:
 
     def __init__(self, context: Context, cash: str, securities: str) -> None:
         """``cash`` and ``securities`` name a party's usual accounts, as in ``PARTY/cash``."""
+        self._context: Final = context
         self._genesis: Final = context.genesis
         self._closed: Final = context.closed()
         self._suffixes: Final = {"cash": cash, "securities": securities}
@@ -158,10 +164,20 @@ class LogDirectory:
             raise BadRow("quantity", f"genesis has no series {quoted(money.asset)}{hint}")
         return money
 
+    @cached_property
+    def _terms(self) -> PlannedTerms:
+        return planner_after(self._context, len(self._context.workloads)).terms
+
     def cost(
-        self, face: Money, clean: Decimal | None, dirty: Decimal | None, day: datetime.date
+        self,
+        face: Money,
+        clean: Decimal | None,
+        dirty: Decimal | None,
+        at_us: int,
+        day: datetime.date,
     ) -> Money:
-        """The cash for securities at a price per 100, if they settle on ``day``."""
+        """The cash for securities that are traded at ``at_us`` at a price per 100, and settle on
+        ``day``."""
         series = self._series[face.asset]
         field, price = ("clean_price", clean) if dirty is None else ("dirty_price", dirty)
         if price is None or not Decimal("0.0001") <= price <= 10**15 or series.metal:
@@ -169,6 +185,8 @@ class LogDirectory:
         # The suffix _e4 means ten-thousandths. A clean price lacks the accrued interest.
         price_e4 = Fraction(price) * UNIT_E4
         if dirty is None:
+            if has_open_terms(series):  # Most logs need no planner.
+                series = self._terms.in_force(series, Moment.at(at_us))
             try:
                 price_e4 += bonds.accrued_e4(series, day, ex_coupons(series, self._closed, day))
             except ValueError as error:

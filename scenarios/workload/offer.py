@@ -24,6 +24,7 @@ from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.money import parse_amount
 from scenarios.values.units import Duration, Money, Price, Time, UnitError, ten_thousandths
+from scenarios.verbs.planned_rates import Moment
 from scenarios.verbs.surroundings import PricingStep
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
@@ -102,15 +103,15 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
 
     def _price_e4(self, context: Context) -> int | None:
         """The offer's price; None if it states none, and its commodity has none at ``start``."""
-        from scenarios.verbs.planned_prices import offer_price_e4
+        from scenarios.verbs.series_timeline import offer_price_e4
 
         if not self._takes_current_price(context):
             return self._stated_price_e4()
         series, settlement = context.series(self.series), self._settlement(context)
         assert series is not None, "checked by problems"
         assert settlement is not None, "checked by problems"
-        prices = planner_after(context, len(context.workloads)).prices
-        current_e4 = prices.at(series, self.start, settlement[1])
+        terms = planner_after(context, len(context.workloads)).terms
+        current_e4 = terms.price_e4(series, Moment.at(self.start), settlement[1])
         return None if current_e4 is None else offer_price_e4(series, current_e4)
 
     def _steps(self, context: Context, price_e4: int) -> Iterator[Submission]:

@@ -20,7 +20,6 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.instruments import quotes
 from nodes.ledger.instruments.schedule import redemption_day
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import Series
@@ -30,6 +29,7 @@ from scenarios.syntax.conversion import is_fully_converted
 from scenarios.values.derived_ids import fitted_id
 from scenarios.values.units import Duration
 from scenarios.verbs.names import Names
+from scenarios.verbs.planned_rates import Moment
 from scenarios.verbs.price_day import with_price_day
 from scenarios.verbs.spec import DEADLINE_US, VerbError
 from scenarios.workload.base import Context, Ordering, Submission
@@ -159,7 +159,6 @@ class _Market:
     """The holdings that the traders may spend, as the planned time passes."""
 
     def __init__(self, context: Context) -> None:
-        self._genesis: Final = context.genesis
         self._days: Final = context.planned_days or context.timetable(0)
         self._names: Final = Names(context.genesis)
         planner = planner_after(context, len(context.workloads))
@@ -167,7 +166,7 @@ class _Market:
         """Resolves names to accounts, taking moves into account. ``_names`` and the books below
         ignore moves: they keep each holding under its account in the genesis."""
         self._traders: Final = traders_of(context)
-        self._prices: Final = planner.prices
+        self._terms: Final = planner.terms
         self._traded: Final = dict.fromkeys(_traded_series(context))
         self._tradable_on: Final[dict[str, datetime.date]] = {}
         """For each series, the last day on which it was found tradable."""
@@ -252,7 +251,7 @@ class _Market:
         if self._tradable_on.get(series.id) == day:
             return True
         if series.metal:
-            is_tradable = self._prices.at(series, at_us, day) is not None
+            is_tradable = self._terms.price_e4(series, Moment.at(at_us), day) is not None
         else:
             is_tradable = day < min(series.maturity_date, redemption_day(series, self._days.closed))
         if is_tradable:
@@ -263,9 +262,9 @@ class _Market:
         self, series: Series, day: datetime.date, at_us: int
     ) -> tuple[tx.Leg, tx.Leg] | None:
         """Draws one random trade, as (delivery, payment); None if it is not possible."""
-        stream, names = self._stream, self._names
+        stream, names, moment = self._stream, self._names, Moment.at(at_us)
         source, buyer = stream.pick(self._holders[series.id]), stream.pick(self._traders)
-        usual_e4 = round(self._prices.at(series, at_us, day) or 0)
+        usual_e4 = round(self._terms.price_e4(series, moment, day) or 0)
         price_e4 = stream.between(usual_e4 - usual_e4 // SPREAD, usual_e4 + usual_e4 // SPREAD)
         percent = stream.between(1, MAX_PERCENT)
         seller = self.owner(source)
@@ -273,9 +272,7 @@ class _Market:
             return None
 
         def cost_of(units: int) -> tx.Money:
-            quantity = units * series.denomination
-            closed = self._days.closed
-            return tx.Money(*quotes.cost_of(self._genesis, closed, series, quantity, price_e4, day))
+            return self._terms.cost(series, moment, units * series.denomination, price_e4, day)
 
         owned = self._free[source, series.id] // series.denomination
         units = max(1, owned * percent // 100)
@@ -327,8 +324,11 @@ def _has_priced_series(context: Context) -> bool:
     candidates = [series for series in context.genesis.series if series.id in traded]
     if any(not series.metal or series.id in context.prices for series in candidates):
         return True
-    prices, day = planner_after(context, len(context.workloads)).prices, datetime.date.min
-    return any(prices.at(series, context.duration_us, day) for series in candidates)
+    terms, end = (
+        planner_after(context, len(context.workloads)).terms,
+        Moment.at(context.duration_us),
+    )
+    return any(terms.price_e4(series, end, datetime.date.min) for series in candidates)
 
 
 def _planned_changes(context: Context) -> Iterator[tuple[int, Holding, int]]:

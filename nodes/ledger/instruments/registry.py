@@ -65,3 +65,8 @@ def auction_rules(series: Series) -> AuctionRules:
         non_competitive=PRESETS[series.instrument].non_competitive,
         by_yield=terms.bids == "yield",
     )
+
+
+def awaits_coupon(series: Series) -> bool:
+    """Whether the next auction of a series will set its coupon."""
+    return not series.metal and not series.coupon_e4 and auction_rules(series).sets_coupon

@@ -28,9 +28,10 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments import quotes
+from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4, round_half_up, to_e4
 from nodes.ledger.instruments.quotes import PriceE4, PriceQuote
-from nodes.ledger.instruments.registry import auction_rules
+from nodes.ledger.instruments.registry import auction_rules, awaits_coupon
 from nodes.ledger.issuance.auction import settlement_date
 from nodes.ledger.issuance.series import series_from_body
 from nodes.ledger.servicing.coupons import with_rate_fixing
@@ -56,12 +57,21 @@ def priced_name(series: Series) -> str:
     return _commodity_name(series.metal) if series.metal else series.id
 
 
+def has_open_terms(series: Series) -> bool:
+    """Whether a transaction can change the terms from which a series' prices and interest follow.
+    Other changes, of its tax rates or its limits on holders, affect no price."""
+    if series.metal:
+        return False
+    return awaits_coupon(series) or conventions(series).coupon_type == "floating"
+
+
 def _commodity_name(metal: str) -> str:
     return f"metal:{metal}"
 
 
 class _OpenAuction(NamedTuple):
-    series: str
+    series: Series
+    """The series at the opening, whose terms convert the bids' yields to prices."""
     settlement_date: datetime.date
     has_rate_bids: bool = False
     """Whether a predecessor's state says that the bids are rates. The series may already have the
@@ -127,7 +137,7 @@ class CurrentPrices:
         steps: list[tuple[datetime.date, tx.Body]] = []
         for _, auction in of_kind(entries, kinds.AUCTION):
             self._auctions[auction.id] = _OpenAuction(
-                auction.series, auction.settlement_date, auction.by_rate
+                self.series[auction.series], auction.settlement_date, auction.by_rate
             )
             if auction.status != "OPEN":
                 close = tx.AuctionClose(
@@ -155,7 +165,7 @@ class CurrentPrices:
                 self.series[body.series] = with_rate_fixing(self.series[body.series], body)
             case tx.AuctionOpen() if body.series in self.series:
                 day = settlement_date(body, self.today, self.closed)
-                self._auctions[body.id] = _OpenAuction(body.series, day)
+                self._auctions[body.id] = _OpenAuction(self.series[body.series], day)
             case tx.OfferOpen() if not body.buyback and body.amount.asset in self.series:
                 self._offers[body.id] = body
             case tx.PriceFixing():
@@ -174,8 +184,7 @@ class CurrentPrices:
         return name
 
     def _close_auction(self, close: tx.AuctionClose) -> str:
-        id_, day, has_rate_bids = self._auctions.pop(close.auction)
-        series = self.series[id_]
+        series, day, has_rate_bids = self._auctions.pop(close.auction)
         if not close.amount:
             return ""
         rules = auction_rules(series)
@@ -185,9 +194,9 @@ class CurrentPrices:
             price_e4 = quotes.price_on(series, cutoff, day, self.closed)
         elif rules.sets_coupon and (has_rate_bids or not series.coupon_e4):
             # The bids were coupon rates. The cut-off becomes the coupon, and the winners pay par.
-            self.series[id_] = replace(series, coupon_e4=close.cutoff_e4)
+            self.series[series.id] = replace(self.series[series.id], coupon_e4=close.cutoff_e4)
             price_e4 = PER_100_E4
-        return self._set(id_, PriceQuote(day, price_e4))
+        return self._set(series.id, PriceQuote(day, price_e4))
 
     def _deliver_offer(self, offer: tx.OfferOpen) -> str:
         series = self.series[offer.amount.asset]

@@ -10,6 +10,7 @@ Each transaction type has a ``Body`` class and a handler. The upper-case class a
 ``Body`` documents, tell reports how to classify and word it. ``_e4`` means four implied decimals.
 """
 
+from collections.abc import Callable
 from datetime import date
 from itertools import islice
 from typing import Annotated, Final
@@ -59,23 +60,31 @@ class RateFixing(Body, frozen=True, kw_only=True, tag="RATE_FIX"):
 
 def fix_rate(ctx: TxContext, body: RateFixing) -> None:
     """RATE_FIX: fix a floating coupon once, at the latest on its record date."""
-    series = ctx.series(body.series)
+    series = check_rate_fixing(ctx.series(body.series), body, ctx.closed, ctx.today)
+    series = with_rate_fixing(series, body)
+    ctx.put((SERIES, series.id), series)
+    ctx.note("coupon_e4", rate_e4(series, body.number))
+
+
+def check_rate_fixing(
+    series: Series | None, body: RateFixing, closed: ClosedDays, today: Callable[[], date]
+) -> Series:
+    """Return the series if it can take the fixing, and otherwise refuse. ``today`` is asked last,
+    because it refuses too while no business day is open."""
     if series is None or not series.terms or series.terms.coupon_type != "floating":
         raise Refused(E_TERMS, f"no series {body.series} has a floating coupon")
-    coupons, fixings = schedule(series, ctx.closed), series.terms.fixings or ()
+    coupons, fixings = schedule(series, closed), series.terms.fixings or ()
     if body.number > len(coupons):
         raise Refused(E_TERMS, f"{series.id} has {len(coupons)} coupons")
     if any(fixing.number == body.number for fixing in fixings):
         raise Refused(E_DUP, f"coupon {body.number} of {series.id} is fixed")
     start = periods(series)[body.number - 1].start
     record_date = coupons[body.number - 1].record_date
-    if ctx.today() > record_date:
+    if today() > record_date:
         raise Refused(E_LATE, f"its record date was {record_date}")
-    if (start - ctx.today()).days > MAX_FIXING_LEAD_DAYS:
+    if (start - today()).days > MAX_FIXING_LEAD_DAYS:
         raise Refused(E_DATE, f"its period starts on {start}")
-    series = with_rate_fixing(series, body)
-    ctx.put((SERIES, series.id), series)
-    ctx.note("coupon_e4", rate_e4(series, body.number))
+    return series
 
 
 def with_rate_fixing(series: Series, body: RateFixing) -> Series:

@@ -27,7 +27,7 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         body = _rate_fixing(verb, day, surroundings.genesis.currency)
     else:
         series = named_series(names, verb, *surroundings.genesis.currencies)
-        body = planning.prices.fixing(verb, series, request.at_us)
+        body = planning.terms.fixing(verb, series, planning.terms.moment_of_verb(request.at_us))
     return [Part(authority(names, verb), body, at_us=at_us)]
 
 

@@ -330,6 +330,69 @@ def test_a_senseless_price_is_an_error_of_its_field(step, field):
         load(market(step))
 
 
+# Terms that change during the run
+
+
+def floater_market(*steps: dict, workload: tuple[dict, ...] = ()) -> dict:
+    """A market in which BOND floats. It has accrued 54 days of 2 % on the first day."""
+    document = market(*steps, workload=(DAYS, *workload))
+    terms = {"coupon_type": "floating", "frequency": 4, "day_count": "ACT/360"}
+    life = {"issue_date": date(2027, 1, 6), "maturity_date": date(2030, 1, 6)}
+    document["genesis"]["series"][2] |= life | {"coupon": 2, "terms": terms}
+    document["genesis"]["parties"][3]["balance"] = ["50m USD", "10m USD BOND"]
+    return document
+
+
+RATE_FIX = {"series": "BOND", "number": 1, "rate": 20}
+FIXING = {
+    "kind": "script",
+    "steps": [{"at": "3s", "from": "cb", "tx": "RATE_FIX", "body": RATE_FIX}],
+}
+
+
+@pytest.mark.parametrize("version", [12, LATEST_RULES])
+def test_a_sale_accrues_the_rate_that_is_fixed_when_it_is_agreed(version):
+    document = floater_market(sale("2s", "BOND"), sale("4s", "BOND"), workload=(FIXING,))
+    document["genesis"]["rules_version"] = version
+    assert cents_paid(document) == [1_003_000, 1_030_000]
+
+
+@pytest.mark.parametrize("kind", ["dvp", "trades"])
+def test_random_trades_accrue_the_fixed_rate(kind):
+    trades = dvp("BOND") if kind == "dvp" else {"kind": "trades", "rate": "1/s"}
+    times = {"start": "5s", "stop": "15s"}
+    document = floater_market(workload=(FIXING, trades | times))
+    document["genesis"]["series"][2]["denomination"] = "1000 USD"
+    paid = paid_per_100(document)
+    assert 102.4 < min(paid) <= max(paid) < 103.6
+
+
+@pytest.mark.parametrize("buyback", [False, True])
+def test_an_offer_converts_a_fixed_yield_with_the_fixed_rate(buyback):
+    loads = FIXING, offer("BOND", buyback=buyback)
+    document = floater_market(fix("2s", "BOND", **{"yield": 20}), workload=loads)
+    (opening,) = planned(document, tx.OfferOpen)
+    assert opening.price_e4 == pytest.approx(1_000_000, rel=0.01)
+
+
+def test_a_rate_from_the_kit_binds_later_sales_and_is_saved():
+    net = after("2s", floater_market(sale("5s", "BOND")))
+    assert net.party("cb").submit("RATE_FIX", RATE_FIX).ok
+    net.run_for("5s")
+    assert net.party("north").sell(AMOUNTS["BOND"], to="south").ok
+    assert net.balance("south", "USD") == 50_000_000_00 - 2 * 1_030_000
+    assert saved_digest(net) == net.digest
+
+
+def test_a_later_list_sets_its_price_when_its_verb_really_begins():
+    # The fix follows a sale that settles on the next day, and its repetition sends nothing.
+    change = {"fix": "GOLD", "price": "+50%", "reference": "noon"}
+    steps = [sale("5s", "GOLD", settle_at="T+1"), change, change | {"by": "cb"}]
+    first = {"kind": "verbs", "steps": [sale("10s", "GOLD"), sale("30s", "GOLD")]}
+    document = market(workload=(DAYS, first, {"kind": "verbs", "steps": steps}))
+    assert cents_paid(document) == [200_000, 200_000, 300_000]
+
+
 # A chain that continues the state of a retired one
 
 
