@@ -199,8 +199,9 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """For each ``node`` and ``resource`` (``cpu``, ``link``, ``disk``; ``downlink`` if it has a
     limit): the busy share ``busy_ppm``, the longest queueing delay ``max_wait_us``, and the busy
     time while saturated, ``saturated_us``. The lists ``busy_series_ppm`` and ``wait_series_us``
-    give the busy share and longest delay for each interval of ``window_us``. The time after
-    ``duration`` is included. Empty for real processes."""
+    give the busy share and longest delay for each interval of ``window_us``. All cover the time
+    until the simulation stopped, which is before ``virtual_time_us`` if no work was left. Empty for
+    real processes."""
     notes: tuple[str, ...] = ()
     """Remarks that are printed with the verdict, such as a long outage or too short a time-out."""
     service: Service = Service()

@@ -13,9 +13,17 @@ from scenarios.tables.metrics import (
 )
 
 type FollowUp = Literal[
-    "baseline", "calls", "service", "longer-load", "overload", "bottleneck", "downtime"
+    "baseline",
+    "calls",
+    "service",
+    "full-sample",
+    "longer-load",
+    "overload",
+    "bottleneck",
+    "downtime",
 ]
 """``calls`` is the baseline, but only if the faults may have stopped a call of a contract.
+``full-sample`` keeps the probe of the ``service`` from ending a sample of lost messages early.
 ``overload`` is the longer load, but only for a load test or a load that was served slowly."""
 type Needs = frozenset[FollowUp]
 
@@ -32,7 +40,7 @@ def for_figures(names: Iterable[str]) -> Needs:
         elif name in OF_SETTLEMENTS:
             needs.add("calls")
         elif name in OF_SERVICE:
-            needs.add("service")
+            needs.update(("service", "full-sample"))
         elif name in (LOAD_THROUGHPUT, *LOAD_PERCENTILES.values()):
             needs.add("longer-load")
     return frozenset(needs)

@@ -40,13 +40,14 @@ def follow_up(
     if "service" in needs and (scenario.faults or scenario.network.loss):
         from chainsim.runs.follow_ups.service.probe import probe_service
 
-        followed = replace(followed, probe=probe_service(play, tables.requests, progress))
+        probe = probe_service(play, tables.requests, progress, in_full="full-sample" in needs)
+        followed = replace(followed, probe=probe)
     loads = tables.loads
-    if needs & {"longer-load", "overload"} and any(load.keeps_up is not True for load in loads):
+    if loads and needs & {"longer-load", "overload"}:
         from chainsim.runs.follow_ups.loads.longer_load import with_longer_loads
 
         loads = with_longer_loads(
-            scenario, tables.requests, loads, progress, for_all="longer-load" in needs
+            play, tables.requests, loads, progress, for_all="longer-load" in needs
         )
     if "bottleneck" in needs and any(load.overload_us for load in loads):
         from chainsim.runs.follow_ups.loads.bottleneck import with_bottlenecks

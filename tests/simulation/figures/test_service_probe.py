@@ -1,4 +1,4 @@
-"""The figures of service describe the network under its faults, whatever the run's traffic."""
+"""The figures of service describe the network under its faults, even if the run was idle."""
 
 import json
 
@@ -175,6 +175,32 @@ def test_the_probe_has_the_validators_that_the_run_had():
 def test_lossy_links_are_probed_without_a_fault():
     assert down_s(probed(settings=["network.loss=45%"])) > 0
     assert probed().service.probe is UNSET
+
+
+@pytest.mark.parametrize(
+    ("settings", "requests"),
+    [
+        (["network.loss=2%"], monitor.SHORT_SAMPLE),
+        (["network.loss=2%", "--limit=uptime >= 99%"], 80),
+        (["network.loss=30%"], 80),
+    ],
+    ids=["copes", "limited", "struggles"],
+)
+def test_a_sample_of_losses_ends_early_only_if_the_network_copes_and_no_limit_needs_it(
+    settings, requests, monkeypatch
+):
+    monkeypatch.setattr(monitor, "RANDOM_SAMPLE", 80)
+    monkeypatch.setattr(monitor, "SHORT_SAMPLE_MESSAGES", 1_000)
+    sent, send = [], monitor.Monitor._send
+    monkeypatch.setattr(monitor.Monitor, "_send", lambda *given: sent.append(send(*given)))
+    probed(traffic="", settings=[*settings, "duration=1h"])
+    assert len(sent) == requests + 1
+
+
+def test_traffic_lengthens_a_partitions_outage_by_at_most_two_intervals_of_status():
+    result = probed("partition groups=v0,v1/v2,v3 at=5s for=6s", traffic=STEADY)
+    probed_us = result.service.probe.down_us
+    assert 6 * SECOND <= probed_us < result.service.of_network.down_us <= probed_us + 2 * SECOND
 
 
 def test_the_opening_says_that_the_requests_missed_an_outage():

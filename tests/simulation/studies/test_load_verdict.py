@@ -9,10 +9,13 @@ from msgspec.structs import replace
 
 import chainsim
 from chainsim.report.wording.summary.rows import load_rows
+from chainsim.results.judging.outcome import outcome_of
 from chainsim.runs.build import build
 from chainsim.runs.follow_ups.needs import NOTHING
 from chainsim.runs.replay import replay
 from chainsim.studies.planning.costs import measure
+from scenarios.loader import load_text
+from tests.cases import sized
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 
@@ -70,7 +73,7 @@ def test_longer_load_without_a_verdict_leaves_the_recorded_rate(monkeypatch):
     plain = first_load_alone(test)
     undecided = replace(plain, length_us=60 * SECOND, served_per_hour=1)
     monkeypatch.setattr(
-        "chainsim.runs.follow_ups.loads.longer_load._run_prefixes", lambda *_: undecided
+        "chainsim.runs.follow_ups.loads.longer_load._run_prefixes", lambda *_, **_options: undecided
     )
     load = chainsim.run(test).summary.load.steady[0]
     assert (load.probed_us, load.served_per_hour) == (60 * SECOND, plain.served_per_hour)
@@ -110,6 +113,33 @@ def test_load_falls_behind_if_one_far_client_does():
     assert load.keeps_up is False
     in_time = sum(final_us <= 9 * SECOND for final_us in run.requests["final_us"])
     assert load.served_per_hour / 3600 == pytest.approx(in_time / 8, rel=0.05)
+
+
+def slow_cpu_load(per_minute, seed, shape='rate = "{}/m", stop = "20s"'):
+    """The outcome of a load on CPUs that execute a little less than 600 requests a minute."""
+    text = f"""
+        schema = 6
+        duration = "40s"
+        consensus.signatures = "fast"
+        cpu.execute = "100ms"
+        workload = [{{ kind = "requests", {shape.format(per_minute)} }}]
+    """
+    scenario = load_text(text, seed=seed)
+    result = build(scenario, memoise=True, needs=frozenset(["overload"])).run()
+    return outcome_of(result).tone, result.measures.tables.loads[0]
+
+
+@pytest.mark.parametrize("seed", sized([2], [1, 2, 3, 4]))
+def test_mild_overload_of_a_cpu_falls_behind_and_a_load_just_below_its_capacity_passes(seed):
+    tone, load = slow_cpu_load(636, seed)
+    assert (tone, load.keeps_up, load.bottleneck.resource) == ("warning", False, "cpu")
+    assert load.served_per_hour / 60 < 636
+    assert slow_cpu_load(564, seed)[0] == "good"
+
+
+def test_mild_overload_of_a_cpu_in_the_last_stage_falls_behind():
+    stages = 'stages = [{{ for = "5s", rate = "2/s" }}, {{ for = "20s", rate = "{}/m" }}]'
+    assert slow_cpu_load(630, 1, stages)[1].keeps_up is False
 
 
 def test_longer_load_keeps_up_only_after_two_passing_beginnings():

@@ -4,7 +4,8 @@ A short load may end before an overload shows. The *longer load* is a second sim
 load, made as long as ``long_load_us`` says, without checks or output. To save time, it judges
 growing *prefixes* of the load: the first 5 s, say, then 10 s, then 20 s. It stops at the first
 prefix in which the network falls behind. A mild overload can pass once by chance, so "keeps up"
-needs two prefixes in a row, or the whole load.
+needs two prefixes in a row, or the whole load. A load that may saturate a CPU passes only as a
+whole, and falls behind if it takes more CPU time than there is (``cpu_demand``).
 """
 
 from collections.abc import Sequence
@@ -14,11 +15,12 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.tables.requests.latency_trend import SHORTEST_US, long_load_us
+from chainsim.results.tables.requests.latency_trend import LONG_US, SHORTEST_US, long_load_us
 from chainsim.results.tables.requests.steady_loads import arrivals_of, fault_changes_us, served_load
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.steady_load import ServedLoad
 from chainsim.runs.follow_ups.loads.bottleneck import bottleneck_without_trial
+from chainsim.runs.follow_ups.loads.cpu_demand import MAX_DEMAND, DemandMeter, may_saturate_cpu
 from chainsim.runs.follow_ups.loads.joint_load import SteadyLoad, steady_load
 from chainsim.runs.follow_ups.loads.utilisation import Utilisation
 from chainsim.runs.play import Play, unchecked_play
@@ -41,7 +43,7 @@ MIN_BURST: Final = 10
 
 
 def with_longer_loads(
-    scenario: Scenario,
+    run: Play,
     requests: Requests,
     loads: Sequence[ServedLoad],
     progress: OnProgress,
@@ -52,17 +54,40 @@ def with_longer_loads(
 
     A load that was too short to judge needs one if it shows signs of an overload, or ``for_all``.
     The first load of a load test also needs one if it fell behind, to measure the capacity, unless
-    its stages show that.
+    its stages show that. So does a load that may have saturated a CPU, unless it fell behind.
     """
-    completed = []
+    scenario, completed = run.scenario, []
     for load in loads:
         is_tested = bool(scenario.load_test) and load is loads[0]
         is_undecided = load.needs_us is not None and (
             for_all or is_tested or _seems_behind(scenario, requests, load)
         )
         is_needed = is_undecided or (is_tested and load.metered_us is not None and not load.stages)
-        completed.append(_lengthened(scenario, requests, load, progress) if is_needed else load)
+        is_suspect = _may_hide_overload(run, requests, load)
+        if is_needed or is_suspect:
+            completed.append(_lengthened(scenario, requests, load, progress, is_suspect=is_suspect))
+        else:
+            completed.append(load)
     return completed
+
+
+def _may_hide_overload(run: Play, requests: Requests, load: ServedLoad) -> bool:
+    """Whether a load passed, or was too short to tell, although it may have saturated a CPU. Of
+    its stages, only the last one counts."""
+    if not (load.keeps_up or load.needs_us) or _is_small_burst(load):
+        return False
+    rows = arrivals_of(requests.rows, load.workload)
+    since_us = load.stages[-1].from_us if load.stages else min(row.due_us for row in rows)
+    return may_saturate_cpu(run.world, rows, _last_rate(load), since_us)
+
+
+def _last_rate(load: ServedLoad) -> int:
+    """The hourly rate at which a load ends, and at which its longer load goes on."""
+    return load.stages[-1].to_per_hour if load.stages else load.offered_per_hour
+
+
+def _is_small_burst(load: ServedLoad) -> bool:
+    return load.length_us < SECOND_US and load.arrivals < MIN_BURST
 
 
 def _seems_behind(scenario: Scenario, requests: Requests, load: ServedLoad) -> bool:
@@ -70,7 +95,7 @@ def _seems_behind(scenario: Scenario, requests: Requests, load: ServedLoad) -> b
     while some of its requests queued."""
     if load.stages:
         return load.ends_with_backlog
-    if load.length_us < SECOND_US and load.arrivals < MIN_BURST:
+    if _is_small_burst(load):
         return False
     rows = arrivals_of(requests.rows, load.workload)
     without_fault = requests.outages & ~requests.outages_by_faults
@@ -106,9 +131,15 @@ def _without_later_loads(load: SteadyLoad) -> SteadyLoad:
 
 
 def _lengthened(
-    scenario: Scenario, requests: Requests, tested: ServedLoad, progress: OnProgress
+    scenario: Scenario,
+    requests: Requests,
+    tested: ServedLoad,
+    progress: OnProgress,
+    *,
+    is_suspect: bool,
 ) -> ServedLoad:
-    """Returns ``tested`` with the verdict, the rate and the bottleneck of a longer load."""
+    """Returns ``tested`` with the verdict, the rate and the bottleneck of a longer load.
+    ``is_suspect`` says that the load may saturate a CPU."""
     # The longer load has only the faults that began before the recorded load's last result.
     tested_rows = (row for row in requests.rows if row.workload == tested.workload)
     drained_us = max(map(requests.ended_us, tested_rows), default=0)
@@ -127,10 +158,16 @@ def _lengthened(
     long_us = long_load_us(per_hour, scenario.consensus.block_interval)
     stop_us = min(max([load.start_us, *changes_us]) + long_us, load.stop_us + 2 * long_us)
     since_us = max([load.start_us, *(at_us for at_us in changes_us if at_us < drained_us)])
-    if stop_us <= max(load.stop_us, since_us):
+    if is_suspect:  # Even a load that was long enough is repeated, to measure its demand.
+        stop_us = max(stop_us, load.stop_us)
+    if stop_us <= since_us or (stop_us <= load.stop_us and not is_suspect):
         return tested
     span_us = max(FIRST_SPAN_US, 2 * (load.stop_us - since_us))
-    probed = _run_prefixes(load.lasting(stop_us - load.start_us), since_us, span_us, progress)
+    longer = load.lasting(stop_us - load.start_us)
+    suspect_per_hour = _last_rate(tested) if is_suspect else 0
+    probed = _run_prefixes(longer, since_us, span_us, progress, suspect_per_hour=suspect_per_hour)
+    if tested.keeps_up and probed.keeps_up is not False:
+        return tested
     served_per_hour = probed.served_per_hour
     # Report the full load's rate: with random arrivals, that of a prefix differs by chance.
     if tested.stages:
@@ -166,14 +203,23 @@ def estimate_hourly_rate(load: SteadyLoad) -> int:
 
 
 def _run_prefixes(
-    load: SteadyLoad, since_us: int, span_us: int, progress: OnProgress, *, is_rough: bool = False
+    load: SteadyLoad,
+    since_us: int,
+    span_us: int,
+    progress: OnProgress,
+    *,
+    is_rough: bool = False,
+    suspect_per_hour: int = 0,
 ) -> ServedLoad:
     """Simulates growing prefixes of ``load``, and returns the first verdict on its main workload.
 
     The first prefix ends ``span_us`` after ``since_us``, and each further one doubles that span.
-    With ``is_rough``, one passed prefix suffices, and no bottleneck is identified.
+    With ``is_rough``, one passed prefix suffices, and no bottleneck is identified. If the load
+    may saturate a CPU, ``suspect_per_hour`` is its rate. Only the whole load can pass then, and its
+    demand on the CPUs is judged too.
     """
     index, lag_us = load.main, load.workloads[load.main].last_step_us
+    is_suspect = suspect_per_hour > 0
     simulation = unchecked_play(load.scenario)
     simulation.enable_shortcuts()
     served_until = partial(_run_and_judge_until, simulation, index, progress, is_rough=is_rough)
@@ -183,10 +229,12 @@ def _run_prefixes(
         if not is_rough:
             meters = Utilisation(simulation, (since_us + stop_us) // 2, load.stop_us)
         with gc_disabled():
+            simulation.world.run(since_us, progress=progress)
+            demand_meter = DemandMeter(simulation.world)
             served = served_until(stop_us + lag_us)
             passed_before = False
             while stop_us < load.stop_us:
-                is_unconfirmed = served.keeps_up and not (passed_before or is_rough)
+                is_unconfirmed = served.keeps_up and (is_suspect or not (passed_before or is_rough))
                 # Go on if the prefix was too short to judge (`needs_us`) or has passed only once.
                 # Also go on if the load only waits for the scenario's earlier transactions.
                 if not (served.needs_us or is_unconfirmed or served.delay == "earlier-steps"):
@@ -194,6 +242,10 @@ def _run_prefixes(
                 passed_before = bool(served.keeps_up)
                 stop_us = min(2 * stop_us - since_us, load.stop_us)
                 served = served_until(stop_us + lag_us)
+        if is_suspect and stop_us == load.stop_us and not served.open:
+            rows = arrivals_of(simulation.measurement.requests(simulation.world.now_us).rows, index)
+            demand = demand_meter.read(rows, suspect_per_hour, stop_us)
+            served = _judged_by_demand(served, demand, (since_us, stop_us))
         if served.served_per_hour is None:  # Too many results are missing for the usual estimate.
             until_us = min(simulation.world.now_us, load.stop_us)
             served = replace(served, served_per_hour=_rate(simulation, index, since_us, until_us))
@@ -202,6 +254,27 @@ def _run_prefixes(
         return served
     finally:
         simulation.discard()
+
+
+def _judged_by_demand(served: ServedLoad, demand: Fraction, period: tuple[int, int]) -> ServedLoad:
+    """Corrects the verdict on a whole load if it took more CPU time than there is in ``period``."""
+    if demand <= MAX_DEMAND or served.keeps_up is False:
+        return served
+    since_us, stop_us = period
+    # A fast load is over in seconds. The work on its last blocks then weighs so much in the demand
+    # that a steady latency is the better evidence.
+    if served.keeps_up and stop_us - since_us < LONG_US:
+        return served
+    return replace(
+        served,
+        keeps_up=False,
+        served_per_hour=round(served.offered_per_hour / demand),
+        behind_us=period,
+        delay="network",
+        needs_us=None,
+        kept_up_us=None,
+        cleared_us=None,
+    )
 
 
 def _rate(simulation: Play, index: int, since_us: int, until_us: int) -> int:

@@ -1,4 +1,4 @@
-"""Measures a network's uptime under a run's faults, whatever the run's own traffic was.
+"""Measures a network's uptime under a run's faults, even if the run sent no request then.
 
 Most outages show only while a request waits: an idle network doesn't notice that its leader is
 dead. So the *probe* simulates the same network and faults again, without the run's business
@@ -7,4 +7,9 @@ dead. So the *probe* simulates the same network and faults again, without the ru
 
 A monitor in the run itself would be cheaper, but would change what it measures. It would get a dead
 leader replaced before the users' requests arrive, and so hide their waits.
+
+The probe is one user, so other traffic can give a somewhat longer outage. Time-outs and the timer
+of STATUS start with the first request that waits, and a repair comes at one of their ticks. Also,
+a validator resends only after a peer's second STATUS. The probe's validators have sent one while
+idle, but those that have been busy ever since they booted need one more tick.
 """

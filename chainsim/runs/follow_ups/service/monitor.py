@@ -7,9 +7,13 @@ so for a month would take hours, so it rests until the next phase in two cases:
 - Enough requests in a row were answered on time, and nothing is left to chance.
 - Delays recur, as beside a dead proposer under QBFT, or are random. The requests so far are then a
   *sample*, which stands for the rest of the phase.
+
+Each request to a large network costs hundreds of messages, and so tests many losses at once. A
+sample of lost messages therefore ends early if such a network copes with them.
 """
 
 from dataclasses import dataclass
+from fractions import Fraction
 from typing import Final
 
 from chainsim.results.values.spans import NEVER_US
@@ -29,6 +33,12 @@ RANDOM_SAMPLE: Final = 400
 """The number of requests in a sample of delays that are left to chance."""
 SAMPLED_CYCLES: Final = 4
 """A sample covers at least this many rounds of turns to lead, or cycles of a flapping link."""
+SHORT_SAMPLE: Final = 50
+SHORT_SAMPLE_MESSAGES: Final = 25_000
+"""A sample of lost messages may end once it has ``SHORT_SAMPLE`` requests and this many messages.
+Four validators seldom send that many in a full sample."""
+MAX_LATE_SHARE: Final = Fraction(1, 5)
+"""If a larger share of the answers is late, outages are near, and the sample doesn't end early."""
 
 
 @dataclass
@@ -44,9 +54,11 @@ class Sample:
 
 
 class Monitor:
-    """Sends ``operation`` from the party ``MONITOR``, whose client ``probe`` must have."""
+    """Sends ``operation`` from the party ``MONITOR``, whose client ``probe`` must have. With
+    ``in_full``, no sample ends early."""
 
-    def __init__(self, probe: Play, operation: bytes) -> None:
+    def __init__(self, probe: Play, operation: bytes, *, in_full: bool) -> None:
+        self._in_full: Final = in_full
         self._probe: Final = probe
         self._operation: Final = operation
         self._client: Final = probe.nodes.client_of(MONITOR)
@@ -57,6 +69,9 @@ class Monitor:
         """Whether a first phase has begun. Before it, the network is healthy."""
         self._answers = self._punctual_answers = 0
         """The number of answers in this phase, and of the last ones that were all on time."""
+        self._late_answers = 0
+        self._earlier_messages = 0
+        """The number of messages that were sent before this phase's sample began."""
         self._sent_us = self._sample_from_us = 0
         subscribe = probe.recorder.subscribe
         subscribe(records.FaultChanged, lambda record: self.begin_phase(record.at_us))
@@ -69,7 +84,7 @@ class Monitor:
     def begin_phase(self, at_us: int) -> None:
         """Wakes the monitor, because the network may behave differently from now on."""
         self._is_disturbed = True
-        self._answers = self._punctual_answers = 0
+        self._answers = self._punctual_answers = self._late_answers = 0
         if self.samples:
             self.samples[-1].phase_end_us = min(self.samples[-1].phase_end_us, at_us)
         if not self.is_waiting:
@@ -97,21 +112,42 @@ class Monitor:
         self._answers += 1
         if self._answers == 2:  # The first request may have been under way before the phase.
             self._sample_from_us = now_us
+            self._earlier_messages = self._probe.world.traffic()[0]
         # A request that meets a failed leader waits for about a whole time-out.
         is_late = (
             now_us - self._sent_us > settings.block_interval_us + settings.request_timeout_us // 2
         )
-        self._punctual_answers = 0 if is_late else self._punctual_answers + 1
+        if is_late:
+            self._late_answers += 1
+            self._punctual_answers = 0
+        else:
+            self._punctual_answers += 1
 
         is_random = self._is_left_to_chance()
         punctual_needed = self._punctual_answers_needed()
         if not is_random and self._punctual_answers >= punctual_needed:
             return
         size = max(RANDOM_SAMPLE if is_random else SAMPLE, SAMPLED_CYCLES * self._turns())
+        if is_random and self._copes_with_losses(now_us):
+            size = SHORT_SAMPLE
         if self._answers > max(size, 2 * punctual_needed):
             self.samples.append(Sample(self._sample_from_us, now_us, is_random))
         else:
             self._send(now_us)
+
+    def _copes_with_losses(self, now_us: int) -> bool:
+        """Whether this phase has had many messages, no outage, and few late answers."""
+        if self._in_full or self._late_answers > MAX_LATE_SHARE * self._answers:
+            return False
+        # These faults strike at certain times or messages, so other messages don't test them.
+        faults = (window.planned.fault for window in self._active_faults())
+        if any(isinstance(fault, Flapping | Mangle) for fault in faults):
+            return False
+        messages = self._probe.world.traffic()[0] - self._earlier_messages
+        if self._answers <= SHORT_SAMPLE or messages < SHORT_SAMPLE_MESSAGES:
+            return False
+        outages = self._probe.measurement.service.read(now_us).outages()
+        return not any(outage.from_us >= self._sample_from_us for outage in outages)
 
     def _turns(self) -> int:
         """The number of blocks in which every possible leader has had a turn."""

@@ -33,16 +33,16 @@ OF_PARTIES: Final = ("day-not-opened", "clients-cut-off")
 """The reasons for outages that the monitor can't meet, but that the run shows without a request."""
 
 
-def probe_service(run: Play, requests: Requests, progress: OnProgress) -> Service:
+def probe_service(run: Play, requests: Requests, progress: OnProgress, *, in_full: bool) -> Service:
     """The service that a request would have got at any time of ``run``, whose table is
-    ``requests``."""
+    ``requests``. With ``in_full``, no sample ends early."""
     own = requests.service
     probe = probe_network(run, requests)
     if probe is None:
         return _beside_run(Service(), own, ())
     try:
         request = Transaction(monitor_request(probe.scenario, probe.genesis))
-        monitor = Monitor(probe, request.encode())
+        monitor = Monitor(probe, request.encode(), in_full=in_full)
         with gc_disabled():
             met = _watch(probe, monitor, own.length_us, progress)
         return _beside_run(met, own, monitor.samples)
