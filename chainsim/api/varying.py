@@ -135,6 +135,7 @@ def cells(row: RunRow) -> Iterator[tuple[str, object]]:
 
     - ``rising``: The figures that are only lower bounds, because requests were still pending at the
       end.
+    - ``concerns``: The reasons for the verdict ``warning``.
     - ``did_nothing``: The faults that had no effect; ``idle`` in JSON.
     - ``load_us``, ``keeps_up``: The length of the steady load, and whether the network keeps up
       with it.
@@ -145,8 +146,7 @@ def cells(row: RunRow) -> Iterator[tuple[str, object]]:
 
     ``csv_lines`` adds the columns of money:
 
-    - ``money_harms``: ``money.harms`` of the JSON. The column ``verdict`` covers only checks and
-      expectations.
+    - ``money_harms``: ``money.harms`` of the JSON.
     - ``late_EUR_count``, ``late_EUR_minor``: For each asset, the count and the value of the
       ``due``, ``on_time``, ``late``, ``failed`` and ``open`` settlements. A value that is partly
       unknown is empty.
@@ -173,3 +173,4 @@ def cells(row: RunRow) -> Iterator[tuple[str, object]]:
             yield name, row.metrics.get(name)
     yield "keeps_up", row.load and row.load.keeps_up
     yield "bottleneck_is_tested", row.bottleneck.is_tested
+    yield "concerns", " ".join(row.concerns)

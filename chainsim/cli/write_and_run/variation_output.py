@@ -7,6 +7,7 @@ highest that the network can serve.
 
 from collections import Counter
 from collections.abc import Sequence
+from itertools import chain
 
 from rich.text import Text
 
@@ -81,6 +82,10 @@ def _show_outcome_notes(rows: Sequence[RunRow]) -> None:
     for harm, verdict in HARMS.items():
         if verdict in map(verdict_of, rows):
             console.print(f"{verdict}: no violation, but {HARM_PHRASES[harm]}", style="yellow")
+    warned = [row for row in rows if verdict_of(row) == "warning"]
+    if concerns := dict.fromkeys(chain.from_iterable(row.concerns for row in warned)):
+        note = f"no violation, but concerns ({', '.join(concerns)}); a run alone explains them"
+        console.print(f"warning: {note}", style="yellow")
     if any(row.verdict == "unmet" for row in rows):
         console.print("unmet: no violation, but an expectation of the scenario failed", style="dim")
     if forks := sum(bool(row.money.story and row.money.story.fork) for row in rows):

@@ -7,7 +7,8 @@ Every figure of a contract, and every figure that a limit names, has a column. A
 listed here shows the figure with that label.
 
 - ``verdict``: ``holds``; ``UNSAFE`` or ``STALLS`` for a violation, even an expected one; ``unmet``
-  for an expectation; what happened to the money, such as ``money late``; or ``not judged``.
+  for an expectation; what happened to the money, such as ``money late``; ``not judged``; or
+  ``warning`` for any other concern.
 - ``failed``, ``late``, ``open``: The value and, in brackets, the number of such settlements. With
   ``--seeds``, columns of money show the worst seed, and other figures the median.
 - ``value held up``: With ``expect.beside``, the figure ``value_held_up``, and how long that value
@@ -76,8 +77,8 @@ from scenarios.tables.metrics import (
 # ``extra`` any columns that the caller adds.
 
 HARMS: Final = {harm: f"money {harm}" for harm in reversed(get_args(Harm))}
-"""Kind of harm -> the verdict that replaces ``holds``, such as "money late"."""
-VERDICTS: Final = ("holds", "not judged", *HARMS.values(), "unmet", "STALLS", "UNSAFE")
+"""Kind of harm -> the verdict that replaces ``warning``, such as "money late"."""
+VERDICTS: Final = ("holds", "warning", "not judged", *HARMS.values(), "unmet", "STALLS", "UNSAFE")
 """All verdicts, from best to worst."""
 MONEY: Final[tuple[Literal["failed", "late", "open"], ...]] = ("failed", "late", "open")
 """The outcomes that get a column for each asset in which they occur."""

@@ -96,6 +96,7 @@ def _row_of_schedule(scenario: Scenario, point: Point) -> RunRow:
         final_per_hour=None,
         failures=tuple(complaints(result, scenario.expect)),
         warnings=result.warnings,
+        concerns=outcome.concerns,
     )
 
 
@@ -163,6 +164,7 @@ class MeteredRun:
                 name: msgspec.structs.replace(figure, history=())
                 for name, figure in result.contract_figures.items()
             },
+            concerns=outcome.concerns,
         )
         # If an extra, longer run judged the load, report the bottleneck of that run too.
         if row.load and row.load.bottleneck:
@@ -171,12 +173,15 @@ class MeteredRun:
 
 
 def _verdict(outcome: Outcome) -> Verdict:
+    """The word for the outcome from which a run alone takes its closing line."""
+    if outcome.tone == "good":
+        return "holds"
     if outcome.violated:
         return "UNSAFE" if "safety" in outcome.violated else "STALLS"
     if outcome.tone == "bad":
         return "unmet"
     # "stuck": some honest validator never decided again, so a fork could have gone unnoticed.
-    return "holds" if outcome.judged and "stuck" not in outcome.concerns else "not judged"
+    return "warning" if outcome.judged and "stuck" not in outcome.concerns else "not judged"
 
 
 def _describe_idle_faults(faults: Iterable[FaultLine]) -> Iterator[str]:

@@ -15,6 +15,7 @@ import msgspec
 
 from chainsim.checks.contract_figure import ContractFigure
 from chainsim.results.values.measured import Measured
+from chainsim.results.values.outcome import Concern
 from chainsim.results.values.steady_load import Backlog, Bottleneck, ServedLoad
 from chainsim.studies.planning.money import Money
 from chainsim.support.exit_codes import Refused
@@ -26,8 +27,9 @@ Point = tuple[str, ...]
 
 MAX_GRID: Final = 100_000
 """The maximum number of runs in a table of combinations and seeds."""
-Verdict = Literal["holds", "not judged", "screened", "unmet", "STALLS", "UNSAFE"]
-"""Outcome of a run's checks, expected or not, best first. ``unmet``: only an expectation fails.
+Verdict = Literal["holds", "warning", "not judged", "screened", "unmet", "STALLS", "UNSAFE"]
+"""A run's ``Outcome`` in a word, best first. Only ``holds`` stands for the mark ✓. ``warning``: the
+run passes with concerns. ``unmet``: only an expectation fails. A violation counts even if expected.
 ``screened``: only the market ran, so nothing was checked."""
 
 
@@ -41,8 +43,8 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     exit_code: int | None = None
     """The run's exit code; 0 also for a failure that the scenario expects."""
     verdict: Verdict
-    """``holds``, ``not judged``, ``screened``, ``unmet``, ``STALLS`` or ``UNSAFE``. It covers only
-    checks and expectations, so read ``money`` too."""
+    """``holds``, ``warning`` (the run passes with ``concerns``), ``not judged``, ``screened``,
+    ``unmet``, ``STALLS`` or ``UNSAFE``."""
     metrics: dict[str, int]
     """The figures by name; times are in microseconds, and rates per hour."""
     rising: frozenset[str]
@@ -99,6 +101,8 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     """The names of the figures that have a limit, in the scenario or from ``--limit``."""
     contract_figures: dict[str, ContractFigure] = {}
     """The contracts' figures as in a run's summary, but with an empty ``history``."""
+    concerns: tuple[Concern, ...] = ()
+    """The run's ``outcome.concerns``."""
 
     @property
     def load(self) -> ServedLoad | None:
@@ -145,7 +149,12 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def works(self) -> bool:
         """Whether the checks ran and found no safety or liveness violation, expected or not."""
-        return self.verdict in ("holds", "unmet")
+        return self.passes or self.verdict == "unmet"
+
+    @property
+    def passes(self) -> bool:
+        """Whether the checks ran, and neither they nor an expectation failed."""
+        return self.verdict in ("holds", "warning")
 
 
 def limited_figures(rows: Iterable[RunRow]) -> list[str]:

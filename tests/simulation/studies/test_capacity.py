@@ -556,7 +556,7 @@ def test_predicted_capacity_is_the_calculated_one_and_lists_only_runs_with_check
     found = search(case.settings, "5/s", "200/s")
     assert 0.9 * case.capacity < float(found.passed.value.removesuffix("/s")) < case.capacity
     assert found.passed.row.load.keeps_up
-    assert {trial.row.verdict for trial in found.trials} == {"holds"}
+    assert all(trial.row.passes for trial in found.trials)
     assert found.bottleneck.settings[0] == case.setting
 
 

@@ -80,7 +80,7 @@ def lines_of(done):
 def test_vary_table_and_junit_show_failed_and_late_money(chainsim):
     _, heading, calm, harmed, *_ = lines_of(chainsim(*VARY, "--junit", "out.xml"))
     assert heading.startswith("at verdict failed late")
-    assert calm.startswith("10h holds 0 0")
+    assert calm.startswith("10h warning 0 0")
     assert harmed.startswith("895m money failed 700 JPY (1) 950.25 EUR (1)")
     assert "700 JPY failed to settle" in Path("out.xml").read_text()
 
@@ -96,8 +96,8 @@ def test_vary_csv_and_json_give_money_beside_the_verdict_of_the_checks(chainsim)
     rows = csv.DictReader(chainsim(*VARY, "--csv").stdout.splitlines())
     names = ("verdict", "money_harms", "late_EUR_minor", "failed_JPY_count")
     assert [[row[it] for it in names] for row in rows] == [
-        ["holds", "", "0", "0"],
-        ["holds", "failed late changed", "95025", "1"],
+        ["warning", "", "0", "0"],  # The outage harms no payment.
+        ["warning", "failed late changed", "95025", "1"],
     ]
     money = json.loads(chainsim(*VARY, "--json").stdout)["runs"][1]["money"]
     assert [it["failed"]["value"] for it in money["totals"]] == [0, 700]

@@ -177,6 +177,26 @@ def test_vary_csv_has_a_row_per_setting_and_seed(
     assert max(map(len, table.stdout.splitlines())) <= 80
 
 
+@pytest.mark.slow
+def test_a_row_has_the_verdict_of_its_run_alone(chainsim: Chainsim, tmp_path: Path) -> None:
+    path = tmp_path / "dead-backup.toml"
+    path.write_text(
+        'schema = 6\nduration = "30s"\nconsensus.signatures = "fast"\n'
+        'faults = ["crash node=v2 at=1s for=20s"]\n'
+        'workload = [{ kind = "requests", rate = "1/s", stop = "3s" }]\n'
+    )
+    both = ("run", str(path), "--protocol", "pbft,qbft", "--jobs", "1")
+    rows = json.loads(chainsim(*both, "--json").stdout)["runs"]
+    for row, protocol, tone in zip(rows, ("pbft", "qbft"), ("good", "warning"), strict=True):
+        alone = json.loads(chainsim("run", str(path), "--protocol", protocol, "--json").stdout)
+        assert (alone["outcome"]["tone"], alone["outcome"]["concerns"]) == (tone, row["concerns"])
+    assert [row["verdict"] for row in rows] == ["holds", "warning"]
+    lines = csv.DictReader(chainsim(*both, "--csv").stdout.splitlines())
+    cells = [(line["verdict"], line["concerns"]) for line in lines]
+    assert cells == [("holds", ""), ("warning", "short-outages")]
+    assert "warning: no violation, but concerns (short-outages)" in chainsim(*both).stdout
+
+
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [

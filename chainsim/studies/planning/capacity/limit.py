@@ -58,9 +58,7 @@ class Limit(msgspec.Struct, frozen=True):
 
     def holds(self, row: RunRow, *, is_lengthened: bool = False) -> bool:
         """Whether a run has no violation, fails no step or expectation, and misses no limit."""
-        return (
-            row.verdict == "holds" and self.first_missed(row, is_lengthened=is_lengthened) is None
-        )
+        return row.passes and self.first_missed(row, is_lengthened=is_lengthened) is None
 
 
 class ContractLimit(Limit, frozen=True, kw_only=True):
