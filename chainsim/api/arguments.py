@@ -59,6 +59,7 @@ def load_with_warnings(
     summaries."""
     read: list[FileSummary | str] = []
     loaded = loading.load(source, changes, seed, command=command, to_run=to_run, report=read.append)
+    loading.require_code(loaded, loading.argument_for(source))
     issue_loader_warnings(read)
     return loaded, [item for item in read if not isinstance(item, str)]
 

@@ -26,12 +26,12 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import folder_of
 from chainsim.explore.sweep.ledger_run import needed_disturbances, run_on_ledger
 from chainsim.explore.sweep.outcome import Found, NothingFails, fault_kinds, run_scenario
-from chainsim.explore.sweep.recorded_failures import load_recorded, run_again
+from chainsim.explore.sweep.recorded_failures import load_to_rerun, run_again
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.watchdog import watchdog
 from chainsim.results.figures.run_result import RunResult
-from chainsim.results.storage.run_folder import as_path_argument
+from chainsim.results.storage.run_folder import SMALLEST, as_path_argument
 from chainsim.runs import regressions
 from chainsim.runs.build import Simulation
 from chainsim.runs.folder_writing.recorded import RunFailed, run_recorded
@@ -51,8 +51,6 @@ from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.workload.script import Script
 
-SMALLEST: Final = "smallest.toml"
-"""File name of the shrunk scenario in a run folder."""
 STEP_US: Final = 1_000_000
 """Virtual time per script step when a failure of a standalone ledger is rerun on a network."""
 SILENT_S: Final = 2.0
@@ -112,7 +110,7 @@ class Saver:
         Such failures are known from the journal of a resumed sweep, and have ``recorded_by`` set.
         If the failure repeats, that field is cleared, so that ``record`` will save the group.
         """
-        scenario = load_recorded(group.scenario, group.recorded_by)
+        scenario = load_to_rerun(self._job, group.scenario, group.recorded_by)
         if scenario is None:
             scenario = scenario_of(self._job, group.seed)
             if not group.ledger_only and fault_kinds(scenario) != group.faults:

@@ -6,6 +6,7 @@ alone must never start one, so such a scenario runs only if the user names the c
 
 import os
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -19,11 +20,13 @@ from chainsim.runs.assembly.vote_times import timeout_warning
 from chainsim.runs.long_runs.idle_cost import long_run_warning
 from chainsim.support.exit_codes import Refused
 from chainsim.users_protocols.external import commands
+from consensus.declaring.lookup import without_users_code
 from scenarios import loader
 from scenarios.errors import ScenarioErrors
 from scenarios.files.summary import Report
 from scenarios.schema import Scenario
 from scenarios.syntax.toml_writer import to_toml
+from scenarios.user_code.users_code import withheld_code
 
 PLAIN_BASE: Final = "explore-protocol"
 """The built-in scenario whose simple workload suits any protocol."""
@@ -106,6 +109,20 @@ def _generated(load_text: Callable[[str, str], Scenario], text: str, name: str) 
     except ScenarioErrors as invalid:
         errors = (msgspec.structs.replace(error, line=None) for error in invalid.errors)
         raise ScenarioErrors(name, errors) from None
+
+
+def guard_if_stored(source: Source, trusted_code: str) -> AbstractContextManager[None]:
+    """A block that imports only ``trusted_code`` (``module:Class`` names with commas) if ``source``
+    is a file of a stored folder, which may come from anybody."""
+    if run_folder.is_stored_scenario(Path(argument_for(source))):
+        return without_users_code(trusted_code.split(","))
+    return nullcontext()
+
+
+def require_code(scenario: Scenario, name: str) -> None:
+    """Raises ``Refused`` if the scenario from the file ``name`` has code that is withheld."""
+    if refusal := withheld_code(scenario):
+        raise Refused(f"{name} {refusal}")
 
 
 def load_recorded(folder: Path, *, command: str | None = None, to_run: bool = False) -> Scenario:

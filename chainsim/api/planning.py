@@ -2,7 +2,7 @@
 
 A *seat* is a place in the validator set. Invalid input raises ``Refused``.
 ``temporary_permissions`` lets the ``command`` of an external protocol run only during the call that
-names it.
+names it. ``trusted_code`` names the Python code that a stored folder's scenario may import.
 """
 
 from collections.abc import Iterable, Mapping
@@ -42,6 +42,7 @@ def seats(
     command: str | None = None,
     protocol: str | type | None = None,
     validators: int | None = None,
+    trusted_code: str = "",
 ) -> Seats:
     """Finds who can halt or fork a network, and its downtime per year, like ``chainsim seats``.
 
@@ -57,7 +58,7 @@ def seats(
         [change] if isinstance(change, str) else list(map(str, change))
         for change in (add, remove, move)
     )
-    with commands.temporary_permissions():
+    with commands.temporary_permissions(), loading.guard_if_stored(scenario, trusted_code):
         loaded, _ = load_with_warnings(
             scenario, overrides_of(settings, protocol, validators), None, command, to_run=False
         )
@@ -80,6 +81,7 @@ def costs(
     command: str | None = None,
     protocol: str | type | None = None,
     validators: int | None = None,
+    trusted_code: str = "",
 ) -> Costs:
     """Measures traffic, disk space and CPU work; the arguments are the options of
     ``chainsim costs``. A number of ``trades`` is per business day.
@@ -90,7 +92,7 @@ def costs(
     is_count = isinstance(trades, Integral)  # A text names its own unit of time.
     unit = "/day" if is_count else ""
     volume = None if trades is None else f"{trades}{unit}"
-    with commands.temporary_permissions():
+    with commands.temporary_permissions(), loading.guard_if_stored(scenario, trusted_code):
         loaded, _ = load_with_warnings(
             scenario, overrides_of(settings, protocol, validators), None, command
         )

@@ -35,7 +35,7 @@ def withheld_code(scenario: Scenario) -> str:
     code = users_code(scenario)
     if not any(map(is_withheld, code)):
         return ""
-    with without_users_code(()):  # The option replaces any earlier one, so it needs all names.
+    with without_users_code(()):  # The user can copy the option, so it lists all names.
         classes = ",".join(filter(is_withheld, code))
     return f"names Python code, which is imported only with --exec {shell.quote(classes)}"
 

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -78,19 +78,20 @@ jobs: Final[Decorator] = click.option(
 )
 
 
-def _exec_option(metavar: str, use: Callable[[str | None], object], help_text: str) -> Decorator:
+def _exec_option(metavar: str, use: Callable[[Sequence[str]], None], help_text: str) -> Decorator:
     return click.option(
         "--exec",
         metavar=metavar,
+        multiple=True,
         expose_value=False,
-        callback=lambda _context, _option, value: use(value),
+        callback=lambda _context, _option, values: use(values),
         help=help_text,
     )
 
 
 external: Final = _exec_option(
     "COMMAND",
-    own_protocol.COMMAND.set,
+    own_protocol.select_command,
     "Start this command as the consensus protocol (docs/guides/any-language.md).",
 )
 trusted_code: Final = _exec_option(

@@ -11,6 +11,7 @@ import os
 import re
 import sys
 import traceback
+from collections.abc import Sequence
 from contextlib import suppress
 from contextvars import ContextVar
 from pathlib import Path
@@ -42,17 +43,27 @@ MAY_RESTART: Final[ContextVar[bool]] = ContextVar("may_restart", default=False)
 started for this command alone."""
 
 
-def trust(code: str | None) -> None:
-    """Applies ``--exec``, whose value is either ``module:Class`` names with commas, which may then
-    be imported, or the command line of an external protocol."""
+def select_command(commands: Sequence[str]) -> None:
+    """Makes the last of the ``commands`` in ``--exec`` the external protocol."""
+    COMMAND.set(commands[-1] if commands else None)
+
+
+def trust(values: Sequence[str]) -> None:
+    """Applies each ``--exec``, whose value is either ``module:Class`` names with commas, which may
+    then be imported, or the command line of an external protocol. A run may need both."""
     from consensus.declaring.lookup import allow_users_code
 
-    names = (code or "").split(",")
-    if all(re.fullmatch(r"[\w.]+:[\w.]+", name) for name in names):
-        allow_users_code(names)
+    classes, commands = [], []
+    for value in values:
+        names = value.split(",")
+        if all(re.fullmatch(r"[\w.]+:[\w.]+", name) for name in names):
+            classes += names
+        else:
+            commands.append(value)
+    select_command(commands)
+    if classes:
+        allow_users_code(classes)
         allow_local_imports()
-    else:
-        COMMAND.set(code)
 
 
 def allow_local_imports() -> None:

@@ -11,7 +11,7 @@ import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal
 
 import rich_click as click
 
@@ -26,6 +26,16 @@ if TYPE_CHECKING:
     from scenarios.loader import OnMigration
     from scenarios.schema import Scenario
 
+type Imports = Literal["unless-stored", "if-named", "optional"]
+"""When the Python code of a scenario is imported, in a command that isn't in ``group.RUN_CODE``.
+
+- "unless-stored": the user chose the file, so its code is trusted. A file of a stored folder is
+  treated as under "if-named".
+- "if-named": the scenario is refused unless ``--exec`` names its code.
+- "optional": the scenario loads without the code that ``--exec`` doesn't name. The rules that need
+  such code are then not checked.
+"""
+
 
 def load(
     argument: str,
@@ -34,6 +44,7 @@ def load(
     *,
     to_run: bool = False,
     is_watched: bool = False,
+    imports: Imports = "unless-stored",
     files: Callable[[str], None] | None = None,
     preview: bool = False,
     new_network: bool = False,
@@ -52,10 +63,11 @@ def load(
     - ``new_network`` and ``on_migration`` are those of ``scenarios.loader.load``.
     """
     from chainsim.api import loading
-    from consensus.declaring.lookup import allow_users_code
+    from consensus.declaring.lookup import allow_users_code, is_withheld
     from scenarios.loading.stage1_read.by_hand import Note
 
-    allow_users_code()  # The user chose this scenario.
+    if imports == "unless-stored" and not run_folder.is_stored_scenario(Path(argument)):
+        allow_users_code()
     own_protocol.allow_local_imports()
     if to_run:
         _adopt_hash_seed(Path(argument), replaces_fixed=False)
@@ -73,6 +85,8 @@ def load(
         new_network=new_network,
         on_migration=on_migration,
     )
+    if imports != "optional":
+        loading.require_code(scenario, argument)
     previews = _previews(scenario, read) if preview else {}
     for index, item in enumerate(read):
         if isinstance(item, Note):
@@ -84,7 +98,8 @@ def load(
         else:
             for warning in item.run_warnings:
                 _warn_once(f"warning: {warning}")
-    if ":" in scenario.consensus.protocol:  # a user's own, such as "module:Class"
+    protocol = scenario.consensus.protocol
+    if ":" in protocol and not is_withheld(protocol):  # a user's own, such as "module:Class"
         from chainsim.explore.generate.budget import Usage
         from chainsim.runs.users_code.lost_checks import lost_checks_note
         from scenarios.derived_facts import protocol_declaration
@@ -95,7 +110,7 @@ def load(
                     f"warning: faults[{index}] restarts a validator, but the protocol declares "
                     "that it has no disk. The validator forgets its votes, which may break safety."
                 )
-        if note := lost_checks_note(scenario.consensus.protocol):
+        if note := lost_checks_note(protocol):
             _warn_once(f"warning: {note}")
     own_protocol.remember_user_code(scenario)
     return scenario

@@ -206,9 +206,7 @@ def _print_search_result(
 def _replay_counterexample(path: Path) -> ExitCode:
     """Replays a saved counterexample, and prints its steps up to the violation."""
     from chainsim.explore.exhaust.schedule import read, replay_schedule
-    from consensus.declaring.lookup import allow_users_code
 
-    allow_users_code()  # The user asks for a run of this file, as of a scenario.
     schedule = read(path)
     output.write(f"Bound: {schedule.bound.words()}\n")
     for step, violation in replay_schedule(schedule):

@@ -11,6 +11,7 @@ import rich_click as click
 
 from chainsim.cli.common import options, output
 from chainsim.cli.common.scenario_argument import as_path_argument, load_run_or_file
+from chainsim.results.storage import run_folder
 from chainsim.results.storage.run_folder import RUNS
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_kinds import SHRUNK
@@ -52,7 +53,7 @@ def command(
     The kind of failure stays the same, too: a livelock stays a livelock. The result is a scenario
     file that needs no strategy.
     """
-    from chainsim.api.findings import SMALLEST, keep_regression, run_into_folder, write_shrunk
+    from chainsim.api.findings import keep_regression, run_into_folder, write_shrunk
     from chainsim.api.loading import scenario_files
     from chainsim.cli.common.progress import interruptible
     from chainsim.cli.common.sweep_progress import Terminal, watching_shrink
@@ -64,7 +65,7 @@ def command(
     limit_s, max_events = inf, float(MAX_EVENTS)
     if limit is not None:
         limit_s, max_events = options.seconds("--limit", limit), inf
-    target = target or source.parent / SMALLEST
+    target = target or source.parent / run_folder.SMALLEST
     # Shrinking continues in the file that it wrote before, so only that file's bases are kept.
     options.refuse_unwritable(target, SHRUNK, scenario_files(source)[1:])
     with interruptible(), time_limit(limit_s):

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 )
 @options.overrides_option("Override a scenario value.")
 @options.as_json
-@options.external
+@options.trusted_code
 def command(
     scenario: str,
     trades: str | None,
@@ -63,7 +63,10 @@ def command(
     fetches.
     """
     argument, source = _resolve_scenario(scenario, has_trades=trades is not None)
-    loaded = load(argument, overrides, to_run=True)
+    is_run = argument != scenario
+    loaded = load(
+        argument, overrides, to_run=True, imports="if-named" if is_run else "unless-stored"
+    )
     from chainsim.api.costs import price
     from chainsim.api.loading import adapt_for_full_runs
     from chainsim.cli.common.progress import estimating, run_progress_callback

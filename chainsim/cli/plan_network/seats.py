@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 @options.validators
 @options.overrides_option("Override a scenario value.")
 @options.as_json
-@options.external
+@options.trusted_code
 def command(
     scenario: str,
     add: tuple[str, ...],

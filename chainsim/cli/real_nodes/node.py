@@ -37,9 +37,7 @@ def command(folder: Path, log_level: str, log_json: bool, new_key: bool) -> None
     from chainsim.processes.deployed.keys import renew_node_key
     from chainsim.processes.deployed.service import Service, validator_role
     from chainsim.support import event_loop
-    from consensus.declaring.lookup import allow_users_code
 
-    allow_users_code()  # Running the folder's protocol is this command's purpose.
     with refuse_file_errors(f"Free some space for {folder}, and run the command again"):
         node = validator_folder(folder)
         if new_key:

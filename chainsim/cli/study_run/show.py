@@ -6,7 +6,7 @@ from pathlib import Path
 import rich_click as click
 
 from chainsim.cli.common import options, output, own_protocol
-from chainsim.cli.common.scenario_argument import complete, load, load_trusted_contracts
+from chainsim.cli.common.scenario_argument import Imports, complete, load, load_trusted_contracts
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from scenarios.errors import typo_hint
@@ -166,15 +166,27 @@ def _browse(
 
 
 def _show_scenario(scenario: str, overrides: tuple[str, ...], *, toml: bool) -> None:
-    loaded = load(scenario, overrides, files=output.note if toml else output.line)
     if toml:
-        from scenarios.loader import resolved_toml, shipped
-        from scenarios.loading.stage1_read.saved_by import COPY_HEADER
-
-        header = COPY_HEADER if scenario in shipped() and not overrides else ""
-        output.write_utf8_to_stdout(header + resolved_toml(loaded))
+        _print_toml(scenario, overrides)
         return
     from chainsim.processes.local.feasibility import simulated_only
     from chainsim.report.terminal.scenario import ScenarioView
 
+    loaded = load(scenario, overrides, files=output.line)
     output.console().print(ScenarioView(loaded, simulated_only(loaded)))
+
+
+def _print_toml(scenario: str, overrides: tuple[str, ...]) -> None:
+    """Prints a scenario with all defaults. That is how users read a file before they trust it, so
+    only a shipped scenario's code is imported unasked."""
+    from scenarios.loader import resolved_toml
+    from scenarios.loading.stage1_read.saved_by import COPY_HEADER
+    from scenarios.user_code.users_code import withheld_code
+
+    is_shipped = scenario in shipped()
+    imports: Imports = "unless-stored" if is_shipped else "optional"
+    loaded = load(scenario, overrides, imports=imports, files=output.note)
+    header = COPY_HEADER if is_shipped and not overrides else ""
+    output.write_utf8_to_stdout(header + resolved_toml(loaded))
+    if withheld := withheld_code(loaded):
+        output.note(f"note: {scenario} is not fully checked, because it {withheld}")

@@ -20,16 +20,19 @@ MAX_SETTINGS: Final = 30
 @options.overrides_option(
     "Override a scenario value, such as faults[0].at=3s. Repeatable; the last wins."
 )
-@options.external
+@options.trusted_code
 def command(files: tuple[str, ...], overrides: tuple[str, ...] = ()) -> int:
     """Check scenario files or shipped scenarios, and list every error with its location."""
+    from consensus.declaring.lookup import without_users_code
+
     invalid_files = 0
     for file in files:
         settings: dict[str, object] = {}
         try:
-            scenario = load(
-                file, overrides, files=output.line, preview=True, on_migration=settings.update
-            )
+            with without_users_code():  # The trust in one file must not pass to the next.
+                scenario = load(
+                    file, overrides, files=output.line, preview=True, on_migration=settings.update
+                )
         except Refused as refused:
             invalid_files += 1
             output.note(str(refused))

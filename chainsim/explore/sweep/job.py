@@ -3,12 +3,16 @@
 A sweep (``chainsim explore``) runs one *base* scenario under many seeds, each with its own faults.
 """
 
+from contextlib import AbstractContextManager
+
 import msgspec
 
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Planted
 from chainsim.explore.sweep.effect import Goal
+from consensus.declaring.lookup import without_users_code
 from scenarios.schema import Scenario
+from scenarios.user_code.users_code import users_code
 
 
 class Job(msgspec.Struct, frozen=True, kw_only=True):
@@ -36,3 +40,8 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
     """The limit on simulated events in each run of a search for the worst attack."""
     repeats_calls_in: int | None = None
     """The seed that also tests the determinism of the contracts, in another process."""
+
+    def only_own_code(self) -> AbstractContextManager[None]:
+        """A block that imports no other Python code than this job names. A resumed sweep reads the
+        scenarios in its journal within one, because that folder may come from anybody."""
+        return without_users_code(users_code(self.base, self.model.behaviours))

@@ -21,12 +21,11 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.ledger_run import run_on_ledger
 from chainsim.explore.sweep.outcome import DETAIL, SEVERITY, Outcome, fault_kinds, run_scenario
 from chainsim.results.storage.run_folder import SCENARIO, SUMMARY
-from consensus.declaring.lookup import without_users_code
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.loading.stage1_read.saved_by import repeats_finds_of, with_release_header
 from scenarios.schema import Scenario
-from scenarios.user_code.users_code import users_code
+from scenarios.user_code.users_code import withheld_code
 
 
 def rejudge(job: Job, recorded: Outcome, drawn: Outcome) -> Outcome:
@@ -65,7 +64,7 @@ def rerun_failure(job: Job, recorded: Outcome) -> Outcome | None:
 
     Returns ``recorded`` itself if its scenario can't be run as it was. Raises ``Abandoned``.
     """
-    scenario = load_recorded(recorded.scenario, recorded.recorded_by)
+    scenario = load_to_rerun(job, recorded.scenario, recorded.recorded_by)
     if scenario is None:
         return recorded
     again = run_again(job, scenario, ledger_only=recorded.ledger_only)
@@ -74,6 +73,13 @@ def rerun_failure(job: Job, recorded: Outcome) -> Outcome | None:
     # A pass counts only if the steps still fit the protocol, and this release can reproduce the
     # runs of the one that recorded it.
     return None if repeats_finds_of(recorded.recorded_by) and not again.is_unfit else recorded
+
+
+def load_to_rerun(job: Job, toml: str, release: str) -> Scenario | None:
+    """Like ``load_recorded``, but also None if the scenario names code that ``job`` doesn't."""
+    with job.only_own_code():
+        scenario = load_recorded(toml, release)
+        return None if scenario is None or withheld_code(scenario) else scenario
 
 
 def load_recorded(toml: str, release: str) -> Scenario | None:
@@ -104,7 +110,7 @@ def saved_scenario(runs: Path, job: Job, failure: Outcome) -> str:
         with suppress(OSError, ValueError, LookupError, TypeError, ScenarioErrors):
             checks = json.loads((folder / SUMMARY).read_bytes())["checks"]
             if failure.worst.detail in [check["detail"][:DETAIL] for check in checks]:
-                with without_users_code(users_code(job.base, job.model.behaviours)):
+                with job.only_own_code():
                     scenario = load(str(folder / SCENARIO), stored=True)
                 is_same_protocol = scenario.consensus.protocol == job.base.consensus.protocol
                 if is_same_protocol and fault_kinds(scenario) == failure.kinds:

@@ -54,6 +54,7 @@ from chainsim.explore.sweep.strategy_mix import (
 )
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
+from scenarios.user_code.users_code import withheld_code
 
 DEFAULT: Final = TIMED
 WORST: Final = "worst"
@@ -260,5 +261,11 @@ def drawn(base: Scenario, strategy: str, model: FaultModel, seed: int) -> Scenar
 
 
 def scenario_of(job: Job, seed: int, toml: str = "") -> Scenario:
-    """The scenario of a seed: parsed from its stored ``toml``, or else generated again."""
-    return load_text(toml) if toml else drawn(job.base, job.strategy, job.model, seed)
+    """The scenario of a seed: parsed from its stored ``toml``, or else generated again. It is
+    also generated if the stored one names code that ``job`` doesn't."""
+    if toml:
+        with job.only_own_code():
+            stored = load_text(toml)
+            if not withheld_code(stored):
+                return stored
+    return drawn(job.base, job.strategy, job.model, seed)

@@ -23,6 +23,8 @@ RUNS: Final = Path("runs")
 
 SCENARIO: Final = "scenario.toml"
 """The runnable scenario, with defaults, ``--set`` and ``--seed`` applied."""
+SMALLEST: Final = "smallest.toml"
+"""The shrunk scenario of a failure that a search found."""
 SUMMARY: Final = "summary.json"
 """The output of ``--json``."""
 TRACE: Final = "trace.jsonl.gz"
@@ -113,6 +115,14 @@ def run_before(folder: Path) -> Path:
 def is_node_folder(path: Path) -> bool:
     """Whether ``path`` is the folder of a deployed node, and not of a run."""
     return (path / "settings.toml").is_file()
+
+
+def is_stored_scenario(file: Path) -> bool:
+    """Whether ``file`` is a scenario that chainsim saved in the folder of a run or of a node."""
+    if file.name not in (SCENARIO, SMALLEST):
+        return False
+    # A user's own file may have such a name too, but has none of these beside it.
+    return any(file.with_name(name).exists() for name in (SUMMARY, TRACE, CHAIN, GENESIS))
 
 
 def as_path_argument(file: Path) -> str:

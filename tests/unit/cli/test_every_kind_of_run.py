@@ -18,6 +18,7 @@ from chainsim.simulation.status import WorldKind
 from chainsim.testing import cluster
 from chainsim.testing.errors import WrongUse
 from chainsim.users_protocols.external import ChildFailure, commands
+from consensus.declaring.external import command_of
 from consensus.declaring.lookup import is_external
 from scenarios.market.genesis import has_assets
 from scenarios.user_code.users_code import users_code
@@ -47,16 +48,16 @@ LINES = {
     "when": "when RUN --points 2 --tries 1 --jobs 1 EXEC",
     "forensics": "forensics RUN CODE",
     "verify": "verify EVIDENCE --run RUN CODE",
-    "costs": "costs RUN EXEC",
+    "costs": "costs RUN EXEC CODE",
     "deploy": "deploy --recover RUN --out successor",
     "run": "run FILE --verbose EXEC",
     "vary": "run FILE --vary consensus.block_max_txs=3 --verbose --jobs 1 EXEC",
     "explore": "explore FILE --seeds 1 --no-shrink --jobs 1 EXEC",
     "limit": "run FILE --vary consensus.block_max_txs=2..3 --limit height<0 --jobs 1 EXEC",
     "exhaust": "exhaust FILE --views 1 --requests 1 --timeouts 0",
-    "show": "show FILE",
-    "validate": "validate FILE",
-    "seats": "seats FILE",
+    "show": "show FILE CODE",
+    "validate": "validate FILE CODE",
+    "seats": "seats FILE CODE",
     "attack": "attack FILE ALL --jobs 1",
     "stress": "stress FILE --jobs 1",
 }
@@ -83,6 +84,12 @@ def file(folder: Path) -> Path:
     return folder / "scenario.toml"
 
 
+def classes_of(run: Path) -> str:
+    """The Python code that a run names, as the value of ``--exec``."""
+    names = users_code(api.open_run(run).scenario)
+    return ",".join(name for name in names if command_of(name) is None)
+
+
 CALLS = {
     "open_run()": read_all_tables,
     "load()": lambda run, command: api.load(file(run), command=command) and 0,
@@ -94,8 +101,10 @@ CALLS = {
         api.sweep(file(run), seeds=1, shrink=False, command=command).exit_code
     ),
     "cluster()": lambda run, _command: cluster(scenario=file(run)).nodes and 0,
-    "seats()": lambda run, _command: api.seats(file(run)) and 0,
-    "costs()": lambda run, command: api.costs(file(run), command=command).exit_code,
+    "seats()": lambda run, _command: api.seats(file(run), trusted_code=classes_of(run)) and 0,
+    "costs()": lambda run, command: (
+        api.costs(file(run), command=command, trusted_code=classes_of(run)).exit_code
+    ),
     "capacity()": lambda run, command: (
         api.capacity(
             file(run), "consensus.block_max_txs", 2, 3, "height < 0", command=command
@@ -233,7 +242,7 @@ def test_a_command_or_function_works_on_a_run_or_refuses_for_a_true_reason(
     if row in CALLS:
         code, message = call(row, folder, command)
     else:
-        classes = "" if command else ",".join(users_code(api.open_run(folder).scenario))
+        classes = classes_of(folder)
         words = {
             "CODE": ["--exec", classes] if classes else [],
             "RUN": [str(folder)],
