@@ -58,6 +58,8 @@ class NodeSpec(NamedTuple):
     standby: Standby | None = None
     entry_nodes: tuple[NodeId, ...] = ()
     """The nodes through which a client sends; none if it talks to all validators."""
+    is_in_city: bool = True
+    """False if ``city`` decides only the node's latencies, so that the city's faults spare it."""
 
 
 class HostBase:
@@ -84,6 +86,7 @@ class HostBase:
         "id_base",
         "incarnation",
         "instance",
+        "is_in_city",
         "keys",
         "kind",
         "last_event",
@@ -119,6 +122,7 @@ class HostBase:
         self.role, self.city, self.party, self.house = spec.role, spec.city, spec.party, spec.house
         self.home_city: Final = spec.city
         """The city in which the node starts; ``city`` is where it is now."""
+        self.is_in_city: Final = spec.is_in_city
         self.standby: Final = spec.standby
         self.spare_city = spec.standby.city if spec.standby else ""
         """The city of the site that is not in use, if any. A switch of sites swaps it with

@@ -41,6 +41,8 @@ class Newcomer(NamedTuple):
     role: str
     """The role that ``onboard`` gives in ``as``, or ``validator`` if only ``admit`` names it."""
     city: str
+    is_in_city: bool
+    """False if the city's faults spare the party; see ``cityless_parties``."""
     """The city of its client."""
 
 
@@ -84,7 +86,8 @@ def newcomers(scenario: Scenario) -> Entrants:
             role = (verb.as_ or "investor") if verb.onboard else "validator"
             inherited = cities.get(verb.by or "") if role == "investor" else None
             cities[id_] = stated or inherited or default_city(scenario)
-            entrants.parties[id_] = Newcomer(role, cities[id_])
+            has_city = bool(stated or (inherited and verb.by in placed))
+            entrants.parties[id_] = Newcomer(role, cities[id_], has_city or not scenario.implied)
             if stated:
                 placed[id_] = stated
         if verb.admit and id_ not in first_nodes and id_ not in entrants.nodes:

@@ -133,7 +133,7 @@ class Selection:
         if kind == "city" and value:
             # The monitor stands for any user, so no city's trouble is its own.
             in_city = (host for host in world.hosts[1:] if host.city == value)
-            return tuple(host for host in in_city if host.id != MONITOR)
+            return tuple(host for host in in_city if host.is_in_city and host.id != MONITOR)
         newcomer = self.newcomer(selector)
         if newcomer is not None and newcomer not in world.joined:
             return ()

@@ -242,3 +242,21 @@ def test_screened_stress_test_refuses_similar_cities_after_other_targets():
             [("faults[0].node", ["every:party", "every:city"])],
             reloads=False,
         )
+
+
+def test_fault_of_the_default_city_spares_the_parties_that_a_list_implies() -> None:
+    run = chainsim.run(
+        """
+        schema = 6
+        parties = ["ann", "ben"]
+        cities = ["karachi", "london", "dubai", "islamabad"]
+        consensus.signatures = "fast"
+        faults = ["crash node=city:karachi at=1s"]
+        steps = [
+          { issue = "100 USD", to = "ann" },
+          { onboard = "cem", by = "bank" },
+          { at = "2s", pay = "1 USD", from = "ann", to = "cem" },
+        ]
+        """
+    )
+    assert ([fault.nodes for fault in run.summary.faults], run.exit_code) == ([("v0",)], 0)
