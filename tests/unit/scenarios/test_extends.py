@@ -47,8 +47,17 @@ def test_extending_a_scenario_equals_loading_it_with_overrides(
     tmp_path: Path, text: str, settings: list[str]
 ) -> None:
     made = load(variant(tmp_path, text))
-    assert made == load(str(tmp_path / "common/base.toml"), settings)
+    assert made == load(str(tmp_path / "common/base.toml"), [*settings, "name=own"])
     assert load_text(resolved_toml(made)) == made
+
+
+def test_variant_without_a_name_is_named_after_its_file(tmp_path: Path) -> None:
+    assert load(variant(tmp_path, 'name = "mine"')).name == "mine"
+    (tmp_path / "Second Try.toml").write_text('extends = "own.toml"')
+    assert load(str(tmp_path / "Second Try.toml")).name == "second-try"
+    (tmp_path / "faster.toml").write_text('extends = "quick"')
+    assert load(str(tmp_path / "faster.toml")).name == "faster"
+    assert load_text('extends = "quick"').name == "quick"
 
 
 def test_validator_count_replaces_the_validators_of_the_extended_scenario() -> None:
