@@ -110,7 +110,7 @@ def measure(percent: int, payments: int) -> dict[str, Any]:
 
 def predict(percent: int, payments: int) -> dict[str, Any]:
     """Simulate the same scenario with the TCP model, for several seeds."""
-    settings = ['network.transport="tcp"', f"network.loss={percent / 100}"]
+    settings = ['network.transport="tcp"', f"network.loss={percent}%"]
     settings.append('consensus.signatures="fast"')
     with tempfile.TemporaryDirectory(prefix="chainsim-acceptance-") as folder:
         run = ["run", _scenario(folder, payments), *(f"--set={each}" for each in settings)]

@@ -80,7 +80,7 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
     if not request.limits:
         is_start = any(START_PATH.fullmatch(path) for path, _ in searched)
         raise Refused(
-            'a search requires one range and a limit, like --vary "network.loss=0..0.5" '
+            'a search requires one range and a limit, like --vary "network.loss=0..0.2" '
             '--limit "finality_p99 <= 1s"'
             + (
                 "; a stress test needs a step, as in FROM..TO/1h"

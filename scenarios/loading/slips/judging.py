@@ -59,7 +59,7 @@ def judge_slips(valid: Valid) -> list[str]:
     errors, warnings = [], []
     for slip in _unconfirmed_slips(valid):
         refused = [path for path in slip.paths if _is_refused_at(valid, path)]
-        if refused and slip.may_refuse:
+        if refused:
             errors.append(ScenarioError(refused[0], slip.message))
         else:
             warnings.append(f"{slip.paths[0]}: {slip.message}")

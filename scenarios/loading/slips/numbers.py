@@ -27,8 +27,6 @@ def loss_slips(valid: Valid) -> Iterator[Slip]:
             ("network.loss",),
             f'{loss} loses {percent} % of the traffic; write "{loss}%" if you meant percent, or '
             f'"{percent}%" to confirm it',
-            # Overrides are how ``--vary`` and searches step through high losses on purpose.
-            may_refuse=origin is not None,
         )
 
 

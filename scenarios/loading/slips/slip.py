@@ -17,16 +17,15 @@ class Slip(NamedTuple):
     ``500 counts thousandths of a unit; write "0.500 GOLD" for that, or "500.000 GOLD"``."""
     names: tuple[str, ...] = ()
     """The doubted names. Any of them in the scenario's list ``confirmed`` settles the doubt."""
-    may_refuse: bool = True
-    """False if the value gets only a warning, whoever wrote it."""
 
 
 def is_users(valid: Valid, path: str) -> bool:
     """Whether a user wrote the value at ``path``, in a file or in an option of the command."""
     read = valid.read
-    if path.partition(".")[0] in read.by_hand.lines:
+    written = valid.expanded.short.written_path(path)
+    if path.partition(".")[0] in read.by_hand.lines or read.is_changed_at(written):
         return True
-    source = read.origin(valid.expanded.short.written_path(path))
+    source = read.origin(written)
     if source is None or source.is_by_user or source.text.startswith(COPY_HEADER):
         return True
     # chainsim never saves a top-level ``steps``, so a user has edited a saved file that has one.

@@ -69,6 +69,12 @@ class Read(msgspec.Struct, frozen=True):
         """The file that states the value at ``path``; None if an override does."""
         return None if is_within(path, self.overridden) else self.source.defining(path)
 
+    def is_changed_at(self, path: str) -> bool:
+        """Whether an override sets the value at ``path``, or a part of it. The user then answers
+        for that value, even in a file that chainsim saved or ships."""
+        fields = self.overridden
+        return is_within(path, fields) or any(is_within(field, [path]) for field in fields)
+
     def meanings_of(self, source: Source | None) -> Meanings:
         """The schema's flags for a file's values. A base keeps its own schema. An override (None)
         has that of the outermost file, and can change it."""

@@ -21,11 +21,11 @@ def test_common_alternative_spelling_of_a_value_loads_as_the_same_scenario(path,
     assert load("quick", [f"{path}={usual}"]) == load("quick", [f"{path}={plain}"])
 
 
-@pytest.mark.parametrize(("loss", "warnings"), [("0.5", 1), ("50%", 0), ("0.05", 0)])
-def test_high_loss_without_a_percent_sign_is_warned_of(loss, warnings):
+@pytest.mark.parametrize("loss", ["50%", "0.05"])
+def test_low_loss_or_one_with_a_percent_sign_gets_no_warning(loss):
     found = []
     load_text(BASE, overrides=[f"network.loss={loss}"], report=found.append)
-    assert ['"0.5%"' in it for it in found] == [True] * warnings
+    assert found == []
 
 
 @pytest.mark.parametrize(

@@ -251,7 +251,7 @@ def test_each_validator_has_its_own_traffic_and_the_primary_sends_the_most() -> 
 @pytest.mark.parametrize("transport", ["datagram", "ordered", "tcp"])
 def test_lost_messages_are_not_received(transport: str) -> None:
     costs = measure(
-        load_text(SMALL, overrides=["network.loss=1", f"network.transport={transport}"])
+        load_text(SMALL, overrides=["network.loss=100%", f"network.transport={transport}"])
     )
     assert sum(costs.lines.values()) > 0
     assert [work.received_bytes for work in costs.work.values()] == [0] * 4
@@ -264,7 +264,7 @@ def test_isolated_validator_receives_nothing_while_the_others_do() -> None:
 
 
 @pytest.mark.slow
-def test_high_loss_of_a_saved_run_is_warned_of_only_if_an_override_sets_it(
+def test_high_loss_of_a_saved_run_is_doubted_only_if_an_override_sets_it(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
     (tmp_path / "lossy.toml").write_text(SMALL + '[network]\nloss = "100%"\n', "utf-8")

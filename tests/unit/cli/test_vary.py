@@ -159,14 +159,14 @@ def test_vary_csv_has_a_row_per_setting_and_seed(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
     chart = tmp_path / "chart.svg"
-    varied = ("--vary", "network.loss=0,0.3", "--seeds", "2")
+    varied = ("--vary", "network.loss=0,30%", "--seeds", "2")
     done = chainsim("run", small, *varied, "--csv", "--chart", str(chart))
     assert done.returncode == 0, done.stderr
     heading = done.stdout.splitlines()[0]
     assert heading.startswith(CSV), "scripts read these by their place"
     rows = list(csv.DictReader(done.stdout.splitlines()))
     assert [(row["network.loss"], row["seed"]) for row in rows] == [
-        ("0", "5"), ("0", "6"), ("0.3", "5"), ("0.3", "6"),
+        ("0", "5"), ("0", "6"), ("30%", "5"), ("30%", "6"),
     ]  # fmt: skip
     assert rows[0]["exit_code"] == "0"
     assert int(rows[0]["finality_p50"]) < int(rows[2]["finality_p50"] or 10**9)
@@ -208,7 +208,7 @@ def test_a_row_has_the_verdict_of_its_run_alone(chainsim: Chainsim, tmp_path: Pa
         (["--vary", "network.loss=0,1", "--chart", "x.gif"], ".svg, .png or .pdf"),
         (["--limit", "finality_p99 <= 1s", "--burst"], "--burst requires --limit and --vary"),
         (["--vary", "network.loss=0,1", "--burst"], "--burst requires --limit"),
-        (["--vary", "network.loss=0..0.5", "--limit", "speed <= 1s"], 'unknown figure "speed"'),
+        (["--vary", "network.loss=0..0.2", "--limit", "speed <= 1s"], 'unknown figure "speed"'),
     ],
 )
 def test_vary_rejects_invalid_options(

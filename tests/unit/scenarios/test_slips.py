@@ -6,7 +6,7 @@ from decimal import Decimal
 import pytest
 
 from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml, shipped
-from scenarios.loading.stage1_read.saved_by import COPY_HEADER
+from scenarios.loading.stage1_read.saved_by import COPY_HEADER, with_release_header
 from scenarios.loading.user_notation.verb_amounts import require_clear_price
 from scenarios.syntax.similar_names import similar_pairs
 from scenarios.verbs.spec import VerbError
@@ -223,8 +223,31 @@ def test_name_with_one_mistake_is_similar(typo):
     assert any(similar_pairs(["Frankfurt", typo]))
 
 
-def test_search_may_try_a_high_loss():
-    assert load_text(MARKET, overrides=["network.loss=0.5"]).network.loss == 500_000
+@pytest.mark.parametrize(
+    "override", ["network.loss=0.5", 'network={ loss = 0.5, latency = "5ms" }']
+)
+def test_override_of_a_high_loss_is_refused_as_in_a_file(override):
+    with pytest.raises(ScenarioErrors) as refusal:
+        load_text(MARKET, overrides=[override])
+    assert [error.path for error in refusal.value.errors] == ["network.loss"]
+    assert load_text(MARKET, overrides=["network.loss=50%"]).network.loss == 500_000
+
+
+@pytest.mark.parametrize(
+    ("field", "value"),
+    [
+        ("genesis.series[0].price", "0.985"),
+        ("workload", '[{ kind = "days", count = 1, pkr_per_usd = 280 }]'),
+    ],
+)
+def test_override_of_a_saved_find_is_judged_as_new_input(field, value):
+    market = 'schema = 6\nparties = ["ann"]\n[[genesis.series]]\nid = "B"\ninstrument = "bill"\n'
+    market += 'price = "98%"\nmaturity_date = 2030-01-02\n'
+    saved = with_release_header(resolved_toml(load_text(market)), "0.20.0")
+    load_text(saved)
+    with pytest.raises(ScenarioErrors) as refusal:
+        load_text(saved, overrides=[f"{field}={value}"])
+    assert [error.path[: len(field)] for error in refusal.value.errors] == [field]
 
 
 @pytest.mark.slow

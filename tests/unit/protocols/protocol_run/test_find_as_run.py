@@ -229,6 +229,6 @@ def test_vary_fails_for_unknown_names_and_counts_the_skipped_steps(tmp_path, mon
     step = '{ kind = "deliver", node = "n3", message = { from = "n1", type = "Put" } }'
     file = tmp_path / "steps.toml"
     file.write_text(resolved_toml(scheduled(f"{Mute.__module__}:Mute", step)))
-    assert cli("run", str(file), "--vary", "network.loss=0,0.5", "--jobs", "1") == 1
+    assert cli("run", str(file), "--vary", "network.loss=0,50%", "--jobs", "1") == 1
     printed = capsys.readouterr().out
     assert "1 of 1 step (skipped as impossible)" in printed
