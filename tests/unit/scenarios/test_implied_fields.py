@@ -25,12 +25,12 @@ def test_a_file_without_name_is_named_after_the_file(tmp_path: Path, file: str, 
     assert load(saved(tmp_path, file, 'duration = "1s"')).name == name
 
 
-def test_a_variant_inherits_only_a_stated_or_shipped_name(tmp_path: Path) -> None:
+def test_a_variants_file_inherits_no_name(tmp_path: Path) -> None:
     saved(tmp_path, "named.toml", 'name = "stated"\nduration = "1s"')
     saved(tmp_path, "unnamed.toml", 'duration = "1s"')
     bases = ("named.toml", "quick", "unnamed.toml")
     variants = [load(saved(tmp_path, "own.toml", f'extends = "{base}"')) for base in bases]
-    assert [variant.name for variant in variants] == ["stated", "quick", "own"]
+    assert [variant.name for variant in variants] == ["own", "own", "own"]
 
 
 @pytest.mark.parametrize("overrides", [[], ["--validators=7"], ["validators[3].city=dubai"]])
