@@ -13,7 +13,6 @@ from typing import Final
 from chainsim.results.history.request_log import RequestRow
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.world import World
-from consensus.types import NodeId
 from scenarios.support.rng import PPM
 from scenarios.values.units import HOUR_US
 
@@ -52,11 +51,11 @@ class DemandMeter:
         results = sum((row.final_us or 0) > self._since_us for row in rows)
         # The results may include a fault's backlog, which had more time. If they are few by chance,
         # the work of other loads must not be charged to them.
-        offered_us = max(_arrival_time_us(results, per_hour), stop_us - self._since_us)
-        return Fraction(busy_us, offered_us)
+        length_us = Fraction(stop_us - self._since_us)
+        return busy_us / max(_arrival_time_us(results, per_hour), length_us)
 
-    def _busy_us(self) -> dict[NodeId, int]:
-        """The busy time of each validator's CPU so far."""
+    def _busy_us(self) -> dict[int, int]:
+        """The busy time of each validator's CPU so far, by the number of its host."""
         validators = (host for host in self._world.hosts[1:] if host.kind == "validator")
         return {host.instance: host.cpu_meter.busy_us for host in validators}
 

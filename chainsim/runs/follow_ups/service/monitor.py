@@ -33,8 +33,8 @@ RANDOM_SAMPLE: Final = 400
 """The number of requests in a sample of delays that are left to chance."""
 SAMPLED_CYCLES: Final = 4
 """A sample covers at least this many rounds of turns to lead, or cycles of a flapping link."""
-SHORT_SAMPLE: Final = 50
-SHORT_SAMPLE_MESSAGES: Final = 25_000
+SHORT_SAMPLE: Final = 35
+SHORT_SAMPLE_MESSAGES: Final = 20_000
 """A sample of lost messages may end once it has ``SHORT_SAMPLE`` requests and this many messages.
 Four validators seldom send that many in a full sample."""
 MAX_LATE_SHARE: Final = Fraction(1, 5)
