@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.runs.build import build
 from scenarios.loader import load_text
 from scenarios.support.rng import Stream
@@ -32,6 +33,8 @@ steps = [{{ issue = "1m USD", to = "ash" }}, {{ issue = "1m USD", to = "elm" }},
 workload = [{workload}]
 faults = {faults}
 """
+JITTER_S = 0.5
+"""How much the timing of requests may change a stop. The shortest stop lasts over a second."""
 SLOTS_S = (10, 90, 170)
 """When an overload or a fault may begin. The network has recovered from each before the next."""
 
@@ -43,7 +46,7 @@ class Schedule:
         rng = Stream(seed, "added-outages")
         self.protocol = PROTOCOLS[seed % len(PROTOCOLS)]
         load_s, *starts_s = rng.sample(SLOTS_S, rng.between(2, 3))
-        self.faults = []
+        self.load_s, self.faults = load_s, []
         for slot_s in starts_s:
             at_s, for_s = slot_s + rng.below(5), rng.between(5, 15)
             self.faults.append(f"{rng.pick(FAULTS)} at={at_s}s for={for_s}s")
@@ -55,25 +58,30 @@ class Schedule:
             f'start = "{load_s}s", stop = "{load_s + rng.between(2, 3)}s" }}'
         )
 
-    def down_s(self, *, faults=(), workload="", step=""):
+    def run(self, *, workload="", step=""):
+        """Runs the faults, with any business."""
         text = MARKET.format(
-            protocol=self.protocol, faults=json.dumps(faults), workload=workload, step=step
+            protocol=self.protocol, faults=json.dumps(self.faults), workload=workload, step=step
         )
-        result = build(load_text(text), memoise=True, needs=frozenset({"service"})).run()
-        return result.metrics["time_down"] / SECOND
+        return build(load_text(text), memoise=True, needs=frozenset({"service"})).run()
+
+
+def down_s(result):
+    return result.metrics["time_down"] / SECOND
 
 
 @pytest.mark.parametrize("seed", sized([0], range(40)))
 def test_an_overload_and_separate_faults_add_up(seed):
     case = Schedule(seed)
-    parts_s = case.down_s(workload=case.overload), case.down_s(faults=case.faults)
-    both_s = case.down_s(workload=case.overload, faults=case.faults)
-    assert both_s >= max(parts_s)
-    assert both_s == pytest.approx(sum(parts_s), rel=0.1, abs=1.5)
+    both = case.run(workload=case.overload)
+    # An earlier fault changes the leader and the timers, and so what the overload costs. Its part
+    # is therefore taken from the same run.
+    load_us = case.load_s * SECOND
+    overload_us = both.service.spans(*OUTAGE_STATES).within(load_us, load_us + 70 * SECOND)
+    assert down_s(both) == pytest.approx(overload_us / SECOND + down_s(case.run()), abs=JITTER_S)
 
 
 @pytest.mark.parametrize("seed", sized([0], range(20)))
 def test_a_late_payment_does_not_count_a_fault_again(seed):
     case = Schedule(seed)
-    idle_s = case.down_s(faults=case.faults)
-    assert case.down_s(faults=case.faults, step=case.payment) <= idle_s + 0.2
+    assert down_s(case.run(step=case.payment)) == pytest.approx(down_s(case.run()), abs=JITTER_S)
