@@ -5,6 +5,7 @@ import warnings
 import pytest
 
 import chainsim
+from chainsim.report.wording.summary.figure_texts import settlement_counts_text
 from chainsim.results.values.money.totals import Sum
 from tests.simulation.settlements.offer_market import DAYS, HOURS, OFFER, market
 
@@ -42,7 +43,9 @@ def test_issued_and_withdrawn_cash_is_counted_but_is_no_settled_value():
 
 def test_issued_cash_that_comes_late_is_late_but_is_no_settled_value():
     crash = {"kind": "crash", "node": "central-bank", "at": "630m", "for": "10h"}
-    money = run(steps=CASH_STEPS[:2], workload=[DAYS], calendar=HOURS, faults=[crash]).summary.money
+    summary = run(steps=CASH_STEPS[:2], workload=[DAYS], calendar=HOURS, faults=[crash]).summary
+    assert settlement_counts_text(summary).endswith("together 7.00 USD without issues of cash")
+    money = summary.money
     assert (money.totals[0].late, money.totals[0].settled) == (Sum(1, 260_00), Sum(1, 7_00))
 
 

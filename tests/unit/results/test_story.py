@@ -7,11 +7,13 @@ from msgspec.structs import replace
 import chainsim
 from chainsim.report.pages.money import money_table
 from chainsim.report.wording.names import Names
+from chainsim.report.wording.outcome.recovery import Recovery
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.settlements.parties import party_tables
 from chainsim.report.wording.summary.money_tables import objective_table
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.figures.money.totals import MAX_PARTIES
+from chainsim.results.values.highlights import OperatorAbsence
 from chainsim.results.values.money.totals import Line, Settlements, Sum, Usage
 from chainsim.results.values.service.periods import Period
 from chainsim.runs.follow_ups.baseline import WITH_BASELINE
@@ -238,6 +240,13 @@ def test_a_count_of_delays_is_a_lower_bound_while_a_settlement_still_waits():
     summary = run(faults, "duration=2027-03-11T15:45:00")
     assert summary.money.has_waiting_rows
     assert "at least 1 of " in told(summary)
+
+
+def test_an_absence_that_business_waited_for_is_shown_although_the_stop_was_brief():
+    absence = OperatorAbsence("cb", 0, HOUR_US, is_over=True)
+    met = Recovery(outages=1, longest_us=4_000_000, resumed_in_time=True, completed=True)
+    assert met.is_routine
+    assert not replace(met, absence=absence).is_routine
 
 
 def test_the_close_of_a_day_that_was_never_opened_is_no_resumption():

@@ -89,14 +89,14 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     is_extended: bool = False
     """Whether a business day was kept open after its regular close."""
     absence: OperatorAbsence | None = None
-    """The central bank's longest absence for which a settlement or a day's opening waited, if it
-    lasted over two hours; or else one that has not ended."""
+    """The central bank's longest absence for which a settlement or a day's opening waited."""
 
     @property
     def is_routine(self) -> bool:
-        """Whether both objectives are known to be met without an extension, and every outage is
-        known to be under a minute. The summary then omits the objectives."""
-        is_brief = self.longest_us < MINUTE_US
+        """Whether both objectives are known to be met without an extension, and every outage and
+        ``absence`` is known to be under a minute. The summary then omits the objectives."""
+        absent_us = self.absence.length_us if self.absence else 0
+        is_brief = max(self.longest_us, absent_us) < MINUTE_US
         return bool(is_brief and self.resumed_in_time and self.completed and not self.is_extended)
 
     @property
@@ -173,7 +173,8 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     # The number of view changes after which the same validator led again.
     leader_kept = (summary.highlights and summary.highlights.leader_kept) or 0
     has_plan = bool(money.totals) and money.source == "plan"
-    absence = _decisive_absence(summary)
+    absences = (summary.highlights and summary.highlights.operator_absences) or ()
+    absence = max(absences, key=lambda each: each.length_us, default=None)
     is_absent_too_long = absence is not None and absence.is_too_long
     is_judged = summary.clock.is_real and (outages or is_absent_too_long)
 
@@ -203,7 +204,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         has_real_days=summary.clock.is_real,
         resumed_in_time=verdict(
             is_missed=longest_us >= MISSED_RESUMPTION_US or is_absent_too_long,
-            is_known=is_observed and is_over and absence is None,
+            is_known=is_observed and is_over and all(each.is_over for each in absences),
         ),
         completed=verdict(
             is_missed=completion == "missed" and not summary.is_cut_short,
@@ -216,13 +217,6 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         is_extended="extended" in outcome.concerns,
         absence=absence,
     )
-
-
-def _decisive_absence(summary: RunSummary) -> OperatorAbsence | None:
-    """Returns ``Recovery.absence``."""
-    absences = (summary.highlights and summary.highlights.operator_absences) or ()
-    decisive = (each for each in absences if each.is_too_long or not each.is_over)
-    return max(decisive, key=lambda absence: absence.length_us, default=None)
 
 
 def interruptions(summary: RunSummary, service: Service | None = None) -> list[Outage]:

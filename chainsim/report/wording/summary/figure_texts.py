@@ -102,6 +102,9 @@ def settlement_counts_text(summary: RunSummary) -> str:
         # After a number of late ones, "for" would seem to give their value.
         words += f"; together {worth}" if late else f", for {worth}"
         words += " in cash" if len(cash) < len(money.totals) else ""
+        if money.count("cash_supply") or money.count("late_cash_supply"):
+            # The count includes them, so the value would seem to do so too.
+            words += " without issues of cash"
     if refunds:
         words += f"; {plural(refunds, 'refund')} came late"
     if timing and undated:
