@@ -49,3 +49,16 @@ def without_summary_runs(monkeypatch: pytest.MonkeyPatch) -> None:
     scenario's expectations need them. They can take many times as long as the run itself."""
     for module in ("chainsim.dashboard.model.live_run", "chainsim.runs.folder_writing.recorded"):
         monkeypatch.setattr(f"{module}.for_summary", for_scenario)
+
+
+@pytest.fixture
+def without_trials(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Leaves out the runs that test which setting limits an overloaded network, as chainsim does
+    for a very large load. The verdict stays the same, and the bottleneck lists only candidates."""
+    monkeypatch.setattr("chainsim.runs.follow_ups.loads.relief.MAX_REQUESTS", 0)
+
+
+@pytest.fixture
+def short_trials(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Shortens the runs that test a bottleneck. This suffices if a network has one clear limit."""
+    monkeypatch.setattr("chainsim.runs.follow_ups.loads.relief.PROBE_US", 6_000_000)

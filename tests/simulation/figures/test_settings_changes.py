@@ -20,11 +20,16 @@ from chainsim.results.values.summary import from_json, to_json
 from tests.cases import sized
 
 # Some tests ask for a single leader or too short a time-out, of which the loader warns.
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::chainsim.ScenarioWarning")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.filterwarnings("ignore::chainsim.ScenarioWarning"),
+    pytest.mark.usefixtures("without_trials"),
+]
 
 SECOND = 1_000_000
 PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 PAYMENTS = {"kind": "transfers", "rate": "4/s", "stop": "30s", "arrivals": "even"}
+RARE_BLOCKS = {"block_interval": "5m", "request_timeout": "15m", "view_change_timeout": "15m"}
 
 
 def summary_of(changes, *faults, load=PAYMENTS, consensus=(), **fields):
@@ -44,8 +49,8 @@ def rows_of(summary, *labels):
     return [(row.label, row.text) for row in overview_of(summary).figures if row.label in labels]
 
 
-def test_every_request_counts_before_across_or_after_the_change():
-    summary = chainsim.run("take-back-the-lead").summary
+def test_every_request_counts_before_across_or_after_the_change(shipped_run):
+    summary = shipped_run("take-back-the-lead")
     (change,) = summary.settings_changes
     assert change.settings == (
         ChangedSetting("leaders", (), ("ministry", "central-bank", "regulator")),
@@ -170,19 +175,23 @@ def test_passing_over_a_crashed_proposer_while_an_epoch_is_filled_is_no_stop():
     assert all(outage.length_us > SECOND for outage in summary.service.outages())
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_the_report_draws_the_change_on_its_charts(tmp_path):
-    run = chainsim.run("take-back-the-lead", out=tmp_path)
+    brief = {"consensus.signatures": "fast", "workload[0].stop": "16s"}
+    run = chainsim.run("take-back-the-lead", brief, out=tmp_path)
     observed = observe(run.scenario, Path(run.summary.run_dir))
     chart = figure()
-    assert mark_settings_changes(chart, observed, 0, 1) == [pytest.approx(14.5, abs=1)]
+    (change,) = run.summary.settings_changes
+    assert mark_settings_changes(chart, observed, 0, 1) == [pytest.approx(change.at_us / SECOND)]
     (line,) = chart.select(name="settings")
     assert line.data_source.data["text"][0].startswith("leaders from all to ")
 
 
 def test_a_delay_counts_by_the_time_out_of_its_own_epoch():
     patient = {"request_timeout": "20s", "view_change_timeout": "20s"}
-    before = summary_of({20: patient}, "crash node=v0 at=5s")
-    after = summary_of({3: patient}, "pause node=v0 at=10s for=5s")
+    load = PAYMENTS | {"stop": "12s"}
+    before = summary_of({20: patient}, "crash node=v0 at=5s", load=load)
+    after = summary_of({3: patient}, "pause node=v0 at=10s for=5s", load=load)
     assert any(line.delayed for line in before.money.totals)
     assert not any(line.delayed for line in after.money.totals)
 
@@ -190,7 +199,8 @@ def test_a_delay_counts_by_the_time_out_of_its_own_epoch():
 @PROTOCOLS
 def test_a_failover_under_a_longer_time_out_is_not_blamed_on_doubling(protocol):
     patient = {"request_timeout": "9s", "view_change_timeout": "9s"}
-    summary = summary_of({3: patient}, "crash node=leader at=10s", consensus={"protocol": protocol})
+    fields = {"consensus": {"protocol": protocol}, "load": PAYMENTS | {"stop": "12s"}}
+    summary = summary_of({3: patient}, "crash node=leader at=10s", **fields)
     assert summary.service.longest_outage().length_us > 8 * SECOND
     assert not any(outage.doubled for outage in summary.service.outages())
 
@@ -200,8 +210,7 @@ def test_a_failover_under_a_longer_time_out_is_not_blamed_on_doubling(protocol):
     [("transfers", True), ("requests", True), *sized([], [("transfers", False)])],
 )
 def test_requests_that_still_wait_for_a_rare_block_are_the_first_concern(kind, is_changed):
-    rare = {"block_interval": "1h", "request_timeout": "3h", "view_change_timeout": "3h"}
-    changes, first = ({5: rare}, {}) if is_changed else ({}, rare)
+    changes, first = ({5: RARE_BLOCKS}, {}) if is_changed else ({}, RARE_BLOCKS)
     summary = summary_of(changes, load=PAYMENTS | {"kind": kind}, consensus=first)
     assert summary.transactions.long_open == summary.transactions.open > 0
     assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("unanswered",))
@@ -209,8 +218,7 @@ def test_requests_that_still_wait_for_a_rare_block_are_the_first_concern(kind, i
 
 
 def test_a_longer_load_shows_that_rare_blocks_can_not_serve_the_requests():
-    rare = {"block_interval": "1h", "request_timeout": "3h", "view_change_timeout": "3h"}
-    summary = summary_of({}, load=PAYMENTS | {"kind": "requests"}, consensus=rare)
+    summary = summary_of({}, load=PAYMENTS | {"kind": "requests"}, consensus=RARE_BLOCKS)
     assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("behind",))
 
 
@@ -223,7 +231,8 @@ def test_requests_that_are_merely_under_way_at_the_end_are_no_concern():
 @pytest.mark.parametrize("stop", ["3s", "30s"], ids=["no payment is open", "payments are open"])
 def test_an_unfinished_change_says_how_far_it_got(stop):
     changes = {3: {"leaders": ["v3"]}, 20: {"leaders": "all"}, 25: {"block_max_txs": 9}}
-    summary = summary_of(changes, "crash node=v3 at=10s", load=PAYMENTS | {"stop": stop})
+    load = PAYMENTS | {"rate": "1/s", "stop": stop}
+    summary = summary_of(changes, "crash node=v3 at=10s", load=load, duration="30s")
     assert [line.step.reason for line in summary.expectations if line.step] == [
         "it was sent at 00:00:20, but no block with it was executed",
         "it was never sent",
@@ -253,17 +262,19 @@ def test_a_stop_names_the_admission_that_returned_the_lead_under_older_rules():
 
 
 def test_a_stop_names_the_new_list_only_if_its_leader_was_out_already():
-    change = {10: {"leaders": ["v3", "v1"]}}
-    early = summary_of(change, "crash node=v3 at=2s")
+    change, load = {10: {"leaders": ["v3", "v1"]}}, PAYMENTS | {"rate": "2/s", "stop": "22s"}
+    early = summary_of(change, "crash node=v3 at=2s", load=load)
     assert handovers(early) == [("changing-leader", "settings")]
     assert (early.settings_changes[0].before.stops, early.settings_changes[0].after.stops) == (0, 1)
-    assert handovers(summary_of(change, "crash node=v3 at=20s")) == [("changing-leader", "")]
+    late = summary_of(change, "crash node=v3 at=20s", load=load)
+    assert handovers(late) == [("changing-leader", "")]
 
 
 @PROTOCOLS
 def test_a_list_of_one_crashed_leader_is_named_and_its_waits_are_lower_bounds(protocol):
     listed = {"protocol": protocol, "leaders": ["v0", "v1"]}
-    summary = summary_of({10: {"leaders": ["v3"]}}, "crash node=v3 at=2s", consensus=listed)
+    fields = {"consensus": listed, "load": PAYMENTS | {"stop": "14s"}, "duration": "20s"}
+    summary = summary_of({10: {"leaders": ["v3"]}}, "crash node=v3 at=2s", **fields)
     assert handovers(summary) == [("no-leader", "settings")]
     waits = summary.settings_changes[0].after.waits
     assert waits.open == waits.requests > 0

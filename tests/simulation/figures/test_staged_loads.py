@@ -74,6 +74,7 @@ def test_a_limit_must_hold_in_every_stage_and_alone_judges_a_backlog_that_clears
         result.check("p50 < 4s")
 
 
+@pytest.mark.usefixtures("without_trials")
 def test_a_slow_ramp_falls_behind_from_the_capacity_on():
     load = load_of("5s:4 90s:18")
     assert load.keeps_up is False
@@ -89,6 +90,7 @@ def test_a_ramp_below_the_capacity_raises_no_concern():
 
 
 @pytest.mark.parametrize(("last_rate", "keeps_up"), [(4, True), (14, False)])
+@pytest.mark.usefixtures("without_trials")
 def test_a_longer_load_judges_a_last_stage_that_ends_with_a_backlog(last_rate, keeps_up):
     load = load_of(f"5s:4 1ms:30 3s:30 1s:{last_rate}")
     assert load.ends_with_backlog
@@ -101,6 +103,7 @@ def test_the_shipped_spike_overloads_the_network_which_then_recovers(shipped_run
     assert (len(load.spells), load.ends_with_backlog, load.keeps_up) == (1, False, True)
 
 
+@pytest.mark.usefixtures("without_trials")
 def test_two_spikes_are_two_spells():
     first, second = load_of(f"{SPIKE} {SPIKE}").spells
     assert first.cleared_us < 44 * SECOND_US < second.from_us
@@ -127,6 +130,7 @@ def test_an_overload_during_a_fault_comes_first_and_keeps_its_limit():
     assert text.index(f"<{overload.from_us}>") < text.index(f"<{outage.from_us}>")
 
 
+@pytest.mark.usefixtures("without_trials")
 def test_the_results_of_one_block_have_no_outages_between_them():
     """Each large block outlasts the time-out, so validators give up as they send its replies."""
     stages = (("10s", 5), ("30s", 25), ("10s", 25), ("20s", 5), ("30s", 5))

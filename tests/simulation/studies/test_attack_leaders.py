@@ -1,6 +1,8 @@
 """``chainsim attack`` follows ``consensus.leaders``, and offers a list only if a run backs it."""
 
 import shlex
+from functools import cache
+from unittest.mock import patch
 
 import pytest
 
@@ -38,7 +40,8 @@ def small_market(who, settings):
     return AttackedMarket(chainsim.load("explore-twins", SMALL | settings), who.split())
 
 
-def large_market(members, validators, protocol="pbft"):
+@cache
+def large_market(members, validators, protocol):
     """A market with the default time-outs, whose first ``members`` validators collude."""
     consensus = {"protocol": protocol, "signatures": "fast"}
     given = {"name": "large", "duration": "1m", "validators": validators, "consensus": consensus}
@@ -51,6 +54,14 @@ def result(goal, market):
     if not isinstance(plan, AttackPlan):
         return plan
     return demonstrate(plan, Conditions.of(market))[0]
+
+
+@cache
+def blocked_quorum(goal, protocol):
+    """The row and the scenario of an attack by 7 of 19 validators, on a small budget of events."""
+    market = large_market(7, 19, protocol)
+    with patch.object(excerpt, "MAX_EVENTS", 55_000):
+        return demonstrate(Planner(market).plan(Aim(goal)), Conditions.of(market))
 
 
 def firms(licence="LICENSED", **more):
@@ -168,26 +179,25 @@ def test_a_licence_that_a_step_grants_can_be_revoked(who, steps, answer):
 @pytest.mark.diagonal
 @PROTOCOLS
 @pytest.mark.parametrize("goal", ["halt", "veto-freeze", "delay-freeze", "fake-payment"])
-def test_members_that_block_every_quorum_show_it_in_few_events(goal, protocol, monkeypatch):
+def test_members_that_block_every_quorum_show_it_in_few_events(goal, protocol):
     """Waiting until six members could have lost the lead would take four times as long."""
-    monkeypatch.setattr(excerpt, "MAX_EVENTS", 55_000)
     market = large_market(7, 19, protocol)
-    row = result(goal, market)
+    row, _ = blocked_quorum(goal, protocol)
     assert row.answer is Answer.YES
     assert row.demonstration.watched_us == market.brief_watch_us < market.watch_us
 
 
 @pytest.mark.parametrize(("goal", "blocked"), [("halt", "payment"), ("veto-freeze", "freeze")])
 def test_the_evidence_of_a_brief_watch_is_the_missing_quorum(goal, blocked):
-    market = large_market(7, 19)
-    row = result(goal, market)
+    market = large_market(7, 19, "pbft")
+    row, _ = blocked_quorum(goal, "pbft")
     wording = AttackWording(attack_findings(market, [row]), market.scenario)
     assert wording.cells(row)[2:] == ("YES", f"no {blocked}: 12 others, but a quorum is 13")
 
 
 def test_a_brief_veto_outlasts_the_turn_of_an_honest_leader():
-    market = large_market(7, 19)
-    _, text = demonstrate(Planner(market).plan(Aim.VETO_FREEZE), Conditions.of(market))
+    market = large_market(7, 19, "pbft")
+    _, text = blocked_quorum("veto-freeze", "pbft")
     world = build(load_text(text), memoise=True).world
     world.run(market.opening.at_us + market.brief_watch_us)
     # Members lead the first four views, and the twelve honest validators the next ones.
@@ -195,7 +205,7 @@ def test_a_brief_veto_outlasts_the_turn_of_an_honest_leader():
 
 
 def test_members_that_leave_a_quorum_are_watched_until_all_have_lost_the_lead():
-    market = large_market(4, 13)
+    market = large_market(4, 13, "pbft")
     row = result("veto-freeze", market)
     assert row.answer is Answer.NO
     assert row.demonstration.watched_us == market.watch_us > market.brief_watch_us

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 import chainsim
 from chainsim.results.values.steady_load import Bottleneck, Relief
+from chainsim.runs.follow_ups.loads import joint_load
 from chainsim.runs.follow_ups.loads.joint_load import Backlog, SteadyLoad, steady_load
 from chainsim.studies.planning.capacity import prediction
 from chainsim.studies.planning.capacity import trials as searching
@@ -81,9 +82,9 @@ def test_overloaded_run_names_its_bottleneck(protocol, settings, expected) -> No
 
 
 def test_bottleneck_is_the_request_timeout_if_it_makes_leaders_propose_small_blocks() -> None:
-    settings = ("consensus.protocol=qbft", "consensus.block_max_txs=200", "cpu.execute=3ms")
+    settings = ("consensus.protocol=qbft", "consensus.block_max_txs=40", "cpu.execute=15ms")
     settings += ("consensus.request_timeout=1s", "consensus.block_interval=100ms")
-    row = measure(network((*settings, "network.latency.value=100ms", f"{RATE}=150/s")), ())
+    row = measure(network((*settings, "network.latency.value=100ms", f"{RATE}=30/s")), ())
     assert row.bottleneck.settings[0] == "consensus.request_timeout"
 
 
@@ -94,6 +95,7 @@ def test_busy_validator_of_a_network_that_keeps_up_is_only_an_untested_candidate
     assert (row.bottleneck.node, row.bottleneck.is_tested) == ("v3", False)
 
 
+@pytest.mark.usefixtures("without_trials")
 def test_backlog_grows_by_the_excess_over_the_capacity() -> None:
     row = measure(network((*CASES["block-size"].settings, f"{RATE}=50/s")), ())
     assert row.backlog is not None
@@ -101,6 +103,7 @@ def test_backlog_grows_by_the_excess_over_the_capacity() -> None:
 
 
 @pytest.mark.parametrize(("rate", "grows"), [("20/s", False), ("60/s", True)])
+@pytest.mark.usefixtures("without_trials")
 def test_backlog_of_random_arrivals_grows_only_above_the_capacity(rate: str, grows: bool) -> None:
     settings = (*CASES["block-size"].settings, "workload[0].arrivals=random", f"{RATE}={rate}")
     for seed in sized([1], [1, 3]):
@@ -394,6 +397,7 @@ def test_search_recovers_from_a_probe_that_serves_nothing(monkeypatch, high, lea
 
 
 @pytest.mark.parametrize("limit", ["p99 < 1ms", "p50 < 1ms", "finality_p99 <= 1ms"])
+@pytest.mark.usefixtures("without_trials")
 def test_search_ends_after_one_short_load_if_the_median_misses_the_limit(limit: str) -> None:
     search = CapacitySearch(Trials(partial(network, ()), RATE, parse_limit(limit)))
     found = finished(search, "2/s", "400/s")
@@ -551,7 +555,11 @@ def test_search_for_a_rate_makes_a_staged_load_level_and_keeps_its_length() -> N
     assert (load.offered_per_hour, found.passed.row.load_us) == (97 * 3600, 300 * SECOND_US)
 
 
-def test_predicted_capacity_is_the_calculated_one_and_lists_only_runs_with_checks() -> None:
+@pytest.mark.usefixtures("short_trials")
+def test_predicted_capacity_is_the_calculated_one_and_lists_only_runs_with_checks(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(joint_load, "MIN_REQUESTS", sized(250, joint_load.MIN_REQUESTS))
     case = CASES["execution"]
     found = search(case.settings, "5/s", "200/s")
     assert 0.9 * case.capacity < float(found.passed.value.removesuffix("/s")) < case.capacity
@@ -568,6 +576,7 @@ def test_predicted_capacity_is_the_calculated_one_and_lists_only_runs_with_check
         "expect.finality_p99=1ms",
     ],
 )
+@pytest.mark.usefixtures("without_trials")
 def test_search_passes_no_value_at_which_a_stated_expectation_fails(expectation: str) -> None:
     found = chainsim.capacity(network((expectation,)), RATE, "1/s", "2/s", "p99 < 5s")
     assert (found.holds_up_to, found.failed.row.verdict) == (None, "unmet")

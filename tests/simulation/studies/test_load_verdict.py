@@ -43,6 +43,7 @@ def verdict_of(*arguments):
 
 
 @pytest.mark.parametrize(("rate", "keeps_up", "served"), [(8, True, 8), (12, False, 10)])
+@pytest.mark.usefixtures("without_trials")
 def test_load_that_is_too_short_gets_its_verdict_from_a_longer_one(rate, keeps_up, served):
     load = verdict_of(rate, 3, *BLOCKS_OF_TEN)
     assert (load.keeps_up, load.length_us, load.results) == (keeps_up, 3 * SECOND, 3 * rate)
@@ -51,6 +52,7 @@ def test_load_that_is_too_short_gets_its_verdict_from_a_longer_one(rate, keeps_u
     assert keeps_up or load.bottleneck.settings[0] == "consensus.block_max_txs"
 
 
+@pytest.mark.usefixtures("without_trials")
 def test_short_load_with_a_limit_gets_the_verdict_of_a_load_test():
     test = chainsim.load("sandbox", [FAST, "--rate=12", "--duration=3s", *BLOCKS_OF_TEN])
     alone = first_load_alone(test)
@@ -68,6 +70,7 @@ def test_load_without_a_verdict_is_not_slowed_by_one_retransmission():
     assert (served.keeps_up, served.results, served.served_per_hour) == (None, 30, 10 * 3600)
 
 
+@pytest.mark.usefixtures("without_trials")
 def test_longer_load_without_a_verdict_leaves_the_recorded_rate(monkeypatch):
     test = chainsim.load("sandbox", [FAST, "--rate=12", "--duration=3s", *BLOCKS_OF_TEN])
     plain = first_load_alone(test)
@@ -79,6 +82,7 @@ def test_longer_load_without_a_verdict_leaves_the_recorded_rate(monkeypatch):
     assert (load.probed_us, load.served_per_hour) == (60 * SECOND, plain.served_per_hour)
 
 
+@pytest.mark.usefixtures("without_trials")
 def test_limit_judges_the_rate_of_the_longer_load_and_a_replay_agrees(tmp_path):
     run = load_test(12, 3, *BLOCKS_OF_TEN, "--limit=served >= 11/s", out=tmp_path)
     assert run.summary.figures["load_throughput"] == run.summary.load.steady[0].served_per_hour
@@ -98,6 +102,7 @@ def steady(*loads, **fields):
     return scenario | {"workload": workload, "consensus": {"signatures": "fast"}} | fields
 
 
+@pytest.mark.usefixtures("without_trials")
 def test_load_falls_behind_if_one_far_client_does():
     cities = {"bank-a": "london", "bank-b": "karachi", "bank-c": "karachi", "bank-d": "karachi"}
     parties = [
@@ -155,6 +160,7 @@ def test_load_whose_client_returns_only_after_it_has_not_kept_up():
 
 
 @pytest.mark.parametrize(("rate", "concerns"), [(8, ()), (25, ("behind",))])
+@pytest.mark.usefixtures("without_trials")
 def test_load_test_that_falls_behind_has_a_concern_but_does_not_fail(rate, concerns):
     run = load_test(rate, 3, *BLOCKS_OF_TEN)
     outcome = run.summary.outcome
@@ -170,6 +176,7 @@ def test_load_test_that_falls_behind_has_a_concern_but_does_not_fail(rate, conce
         (1, "p99 < 60s", False, 1),
     ],
 )
+@pytest.mark.usefixtures("without_trials")
 def test_later_load_of_a_file_that_falls_behind_fails_a_limit_on_loads(
     seconds, limit, keeps_up, exit_code
 ):
@@ -187,6 +194,7 @@ def test_percentile_is_that_of_the_slowest_load(crash_at):
     assert run.exit_code == 1
 
 
+@pytest.mark.usefixtures("without_trials")
 def test_blocks_that_grow_to_a_steady_size_are_no_overload():
     """The CPU is 70 % busy, but latency rises for a minute, until blocks are 6 s apart."""
     settings = ["consensus.protocol=raft", "cpu.execute=500ms", "consensus.block_interval=2s"]
@@ -212,6 +220,7 @@ def test_nothing_kept_up_after_a_fork():
 
 
 @pytest.mark.parametrize(("rate", "keeps_up"), [(5, None), (80, False)])
+@pytest.mark.usefixtures("without_trials")
 def test_every_load_has_a_row_whatever_its_verdict(rate, keeps_up):
     summary = chainsim.run(steady((5, 1, 9), (rate, 4, 5)), ["cpu.execute=40ms"]).summary
     assert summary.load.steady[1].keeps_up is keeps_up
@@ -239,6 +248,7 @@ def test_latency_that_rises_once_with_a_crash_is_no_overload():
     assert (load.keeps_up, load.served_per_hour, load.cleared_us) == (True, 20 * 3600, None)
 
 
+@pytest.mark.usefixtures("without_trials")
 def test_network_that_collapses_at_the_end_of_the_load_falls_behind():
     load = verdict_of(30, 5, "--fault=slow node=all factor=300 at=5s")
     assert load.keeps_up is False

@@ -232,6 +232,7 @@ def call(row: str, folder: Path, command: str | None) -> tuple[int, str]:
 
 
 @pytest.mark.parametrize(("row", "kind"), CELLS)
+@pytest.mark.usefixtures("without_trials")
 def test_a_command_or_function_works_on_a_run_or_refuses_for_a_true_reason(
     chainsim: Chainsim, folders: dict[str, Path], row: str, kind: str
 ) -> None:

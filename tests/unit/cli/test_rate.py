@@ -16,8 +16,6 @@ from tests.unit.cli.printed import brief_words
 
 SECOND = 1_000_000
 CHEAP = ("--set", "consensus.signatures=fast", "--set", "stop_early=true")
-SLOW_CPU = ("--set", "cpu.execute=20ms")
-"""With this, a validator executes at most 50 transactions a second."""
 TINY_BLOCKS = ["consensus.block_max_txs=1", "consensus.window=2"]
 HUGE_PAYMENTS = ["workload[0].smallest=900000.00 USD", "workload[0].largest=900000.00 USD"]
 CRASH = "--fault=crash node=primary at=15s for=5s"
@@ -120,13 +118,14 @@ def test_list_that_reads_as_one_number_keeps_its_rates_and_gets_a_warning(capsys
 
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore")
+@pytest.mark.usefixtures("short_trials")
 def test_row_of_a_load_gives_its_verdict_and_its_limit(golden):
     cases = [
         ("sandbox", 20, []),
         ("sandbox", "1.25", []),
-        ("sandbox", 100, ["cpu.execute=20ms"]),
-        ("sandbox", 100, ["genesis.policies.request_window=2"]),
-        ("sandbox", 100, TINY_BLOCKS),
+        ("sandbox", 20, ["cpu.execute=100ms"]),
+        ("sandbox", 40, ["genesis.policies.request_window=1"]),
+        ("sandbox", 30, TINY_BLOCKS),
         ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=0s for=4s"]),
         ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=2s for=5m"]),
         ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=2s"]),
@@ -169,9 +168,10 @@ def test_load_test_prints_one_median(chainsim: Chainsim):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("short_trials")
 def test_second_load_that_falls_behind_gets_a_row_too():
-    burst = '[[workload]]\nkind = "transfers"\nrate = "100/s"\nstart = "3s"\nstop = "5s"\n'
-    summary = api.run(SMALL + burst, ["cpu.execute=20ms"]).summary
+    burst = '[[workload]]\nkind = "transfers"\nrate = "30/s"\nstart = "3s"\nstop = "5s"\n'
+    summary = api.run(SMALL + burst, ["cpu.execute=60ms"]).summary
     first, second = summary.load.steady
     assert first.keeps_up is not False, "its longer load must not run into the second"
     assert (second.keeps_up, second.probed_us) == (False, None)
@@ -187,9 +187,10 @@ def test_waiting_for_an_outage_to_end_starts_no_longer_load():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("stop", "keeps_up"), [("1040ms", None), ("1200ms", False)])
+@pytest.mark.parametrize(("stop", "keeps_up"), [("1160ms", None), ("1500ms", False)])
+@pytest.mark.usefixtures("without_trials")
 def test_a_burst_is_judged_as_a_load_unless_it_has_only_a_few_requests(stop, keeps_up):
-    burst = ["workload[0].rate=200/s", f"workload[0].stop={stop}", "cpu.execute=50ms"]
+    burst = ["workload[0].rate=50/s", f"workload[0].stop={stop}", "cpu.execute=100ms"]
     (load,) = api.run(SMALL, burst).summary.load.steady
     assert load.keeps_up is keeps_up
 
@@ -203,29 +204,31 @@ def test_limit_on_a_percentile_decides_the_exit_code_of_each_seed(chainsim: Chai
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("short_trials")
 def test_lists_give_a_row_for_each_size_and_rate_with_the_figures_of_single_runs(chainsim):
-    options = ("--duration", "2s", *CHEAP, *SLOW_CPU)
-    lists = ("run", "--rate", "10,100", "--validators", "4,7", "--jobs", "1", *options)
+    options = ("--duration", "2s", *CHEAP, "--set", "cpu.execute=100ms")
+    lists = ("run", "--rate", "4,20", "--validators", "4,7", "--jobs", "1", *options)
     done = chainsim(*lists, "--chart", "load.svg")
     heading, *rows = (line.split() for line in done.stdout.splitlines()[:5])
-    assert heading == ["validators", "offered", "served", "p50", "p95", "p99", "keeps", "up"]
+    assert " ".join(heading) == "validators offered served p50 p95 p99 verdict keeps up"
     assert [(row[0], row[1], row[-1]) for row in rows] == [
-        *(("4", "10/s", "yes"), ("4", "100/s", "cpu.execute")),
-        *(("7", "10/s", "yes"), ("7", "100/s", "cpu.execute")),
+        *(("4", "4/s", "yes"), ("4", "20/s", "cpu.execute")),
+        *(("7", "4/s", "yes"), ("7", "20/s", "cpu.execute")),
     ]
-    single = words(chainsim("run", "--rate", "100", *options).stdout)
+    single = words(chainsim("run", "--rate", "20", *options).stdout)
     assert f"served about {rows[1][2].removeprefix('~')} p50 {rows[1][3]}" in single
     assert "limit: cpu.execute under overload," in single
-    assert "cpu.execute=10ms serves" in single
+    assert "cpu.execute=50ms serves" in single
     chart = Path("load.svg").read_text()
     assert all(label in chart for label in ("validators 7", "falls behind", "served"))
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_trials")
 def test_range_is_searched_once_for_each_size(chainsim: Chainsim):
     done = chainsim(
         *("run", "--rate", "20..200", "--validators", "4,7", "--limit", "p99 < 1s", "--burst"),
-        *(*CHEAP, *SLOW_CPU, "--set", "workload[0].arrivals=even", "--csv"),
+        *(*CHEAP, "--set", "cpu.execute=20ms", "--set", "workload[0].arrivals=even", "--csv"),
     )
     found = {it["validators"]: it["holds_up_to"] for it in csv.DictReader(done.stdout.splitlines())}
     assert list(found) == ["4", "7"]
@@ -242,6 +245,7 @@ def test_fault_can_name_a_validator_that_only_the_list_of_sizes_adds(chainsim: C
 
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore")
+@pytest.mark.usefixtures("without_trials")
 def test_each_day_of_opening_hours_is_judged_by_itself():
     days = ["calendar.hours=00:00-00:01", "duration=25h", "workload[0].within_hours=true"]
     settings = [*CHEAP[1::2], *days, "workload[0].start=0s", "workload[0].stop=25h"]
@@ -274,6 +278,7 @@ def test_long_load_is_announced_before_it_runs(chainsim: Chainsim, monkeypatch):
         (("--fault", "crash node=v3 at=90s for=1s"), 95),
     ],
 )
+@pytest.mark.usefixtures("without_trials")
 def test_load_of_a_search_still_meets_later_workloads_and_faults(chainsim, options, load_s):
     search = ("run", "--rate", "1..2", "--limit", "p99 < 10s", "--burst", "--json")
     answer = json.loads(chainsim(*search, *CHEAP, *options).stdout)

@@ -294,6 +294,7 @@ def remembering(measure):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("short_trials")
 def test_capacity_search_reports_bottleneck_load_and_seeds_in_every_output_format(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -316,6 +317,7 @@ def test_capacity_search_reports_bottleneck_load_and_seeds_in_every_output_forma
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_trials")
 def test_search_without_a_passing_value_exits_with_1_and_shows_the_figure(chainsim, small) -> None:
     done = chainsim("run", small, "--rate", "5..20", "--limit", "finality_max < 1ms", "--jobs", "1")
     assert done.returncode == 1

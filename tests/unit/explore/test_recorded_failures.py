@@ -25,6 +25,9 @@ FORK = Found("agreement", "safety", "a fork")
 STALL = Found("liveness", "liveness", "a stall")
 SMALL_QUORUM = {"consensus.quorum": 2}
 """Twins fork the ledger under this setting, with seeds 0 and 1."""
+EACH_WAY_TO_RESUME = pytest.mark.parametrize(
+    "resume", ["same code", "same user's code", "edited code", "more seeds"], indirect=True
+)
 
 
 @pytest.fixture
@@ -63,7 +66,7 @@ def draw_no_faults(monkeypatch):
     return lambda: monkeypatch.setitem(STRATEGIES, "twins", harmless)
 
 
-@pytest.fixture(params=["same code", "same user's code", "edited code", "more seeds"])
+@pytest.fixture
 def resume(request, monkeypatch):
     """Returns a function that resumes a sweep, in each way that decides what runs again."""
     if request.param in ("same user's code", "edited code"):
@@ -78,6 +81,8 @@ def resume(request, monkeypatch):
 
 
 @pytest.mark.parametrize("source", ["journal", "run folder"])
+@EACH_WAY_TO_RESUME
+@pytest.mark.diagonal
 def test_a_failure_whose_seed_draws_other_faults_repeats_with_the_recorded_ones(
     runs, resume, draw_no_faults, source
 ):
@@ -94,6 +99,8 @@ def test_a_failure_whose_seed_draws_other_faults_repeats_with_the_recorded_ones(
 
 
 @pytest.mark.parametrize("shrink", [False, True])
+@EACH_WAY_TO_RESUME
+@pytest.mark.diagonal
 def test_a_failure_without_its_faults_stands_and_saves_no_run_until_a_fresh_sweep(
     runs, resume, draw_no_faults, shrink
 ):

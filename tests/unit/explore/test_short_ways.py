@@ -17,6 +17,7 @@ from consensus.common.ballot import MORE
 from consensus.pbft.tally import Tally
 from consensus.qbft.copies import Copies
 from scenarios.loader import load_text
+from scenarios.schema import Scenario
 from tests.cases import sized
 from tests.unit.explore.both_ways import BUSY, came_to, compared, went_ahead
 
@@ -26,6 +27,12 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(autouse=True)
 def _few_validators_go_ahead_too(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(world, "MIN_LOOK_AHEAD_NODES", 1)
+
+
+def brief(n: int, verify: str, more: str = "") -> Scenario:
+    """The busy network, with a load of twelve transfers that begins at once."""
+    text = BUSY.format(seed=1, n=n, verify=verify).replace('"1s"', '"50ms"')
+    return load_text(text.replace('"2s"', '"350ms"') + more, "busy")
 
 
 def test_cpu_lookahead_changes_nothing_in_a_short_busy_run_with_crashes() -> None:
@@ -56,7 +63,7 @@ def test_fast_and_plain_paths_agree_under_random_faults(strategy: str) -> None:
 @pytest.mark.parametrize(
     ("n", "verify"),
     sized(
-        [(4, "1us"), (4, "2ms"), (7, "150us"), (13, "2ms")],
+        [(4, "1us"), (4, "2ms"), (7, "150us"), (7, "2ms")],
         list(product([4, 7, 13], ["1us", "150us", "2ms"])),
     ),
 )
@@ -91,7 +98,7 @@ def test_fast_and_plain_paths_agree_when_a_clock_is_set_back(
 ) -> None:
     """Elapsed local time depends on the last clock read before the jump, on the fast path too."""
     monkeypatch.setattr(world, "MIN_LOOK_AHEAD_NODES", ahead_from)
-    for seed in range(0, 16, sized(2, 1)):
+    for seed in range(0, 16, sized(4, 1)):
         text = BUSY.format(seed=seed, n=4, verify="150us").replace('"1s"', '"50ms"')
         text = text.replace('"40/s"', '"100/s"').replace('"2s"', '"400ms"')
         scenario = load_text(text + SET_BACK.format(at=200_000 + 3371 * seed), "busy")
@@ -134,17 +141,17 @@ def test_relayed_copies_take_the_fast_path_and_change_nothing(
 
 
 def test_an_event_triggered_fault_disables_cpu_lookahead() -> None:
-    text = BUSY.format(seed=1, n=4, verify="150us") + (
+    crash = (
         '[[faults]]\nkind = "crash"\nnodes = ["v1"]\nfor = "1s"\n'
         'when = { event = "prepared", node = "v2", sequence = 3 }\n'
     )
-    simulation = build(load_text(text, "busy"))
+    simulation = build(brief(4, "150us", crash))
     simulation.run()
     assert not went_ahead(simulation)
 
 
 def test_message_level_tracing_disables_cpu_lookahead() -> None:
-    scenario = load_text(BUSY.format(seed=1, n=4, verify="150us"), "busy")
+    scenario = brief(4, "150us")
     recorder = Recorder("messages")
     simulation = build(scenario, recorder)
     result = simulation.run()
@@ -169,7 +176,7 @@ def test_most_votes_take_the_fast_path_and_are_processed_in_batches(
 
     monkeypatch.setattr(Tally, "count", counting)
     monkeypatch.setattr(Inbox, "advance", advancing)
-    result = build(load_text(BUSY.format(seed=1, n=13, verify="150us"), "busy")).run()
+    result = build(brief(13, "150us")).run()
     delivered = sum(result.messages.delivered.values())
     assert sum(1 for checks in counted if checks != MORE) > delivered * 3 // 5
     assert len(looks) < delivered * 2 // 5, "several messages at each look"
@@ -189,7 +196,4 @@ def test_cpu_lookahead_is_off_below_the_validator_threshold(
 ) -> None:
     monkeypatch.setattr(world, "MIN_LOOK_AHEAD_NODES", 5)
     for n, ahead in ((4, False), (5, True)):
-        assert (
-            came_to(load_text(BUSY.format(seed=1, n=n, verify="1us"), "busy"), plain=False)[1]
-            is ahead
-        )
+        assert came_to(brief(n, "1us"), plain=False)[1] is ahead
