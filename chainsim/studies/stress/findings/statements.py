@@ -23,7 +23,8 @@ from chainsim.support.text.quantities import long_duration, plural
 from scenarios.values.units import MINUTE_US
 
 MAX_REASONS: Final = 2
-"""The maximum number of reasons that are described for the largest failure."""
+"""The maximum number of reasons that are described for the largest failure. A statement has one
+sentence for each."""
 
 
 class Statement(NamedTuple):
@@ -214,16 +215,20 @@ def _failure_statement(wording: Wording) -> Statement:
     if finding is None:
         return _nothing(wording, heading, "makes a settlement fail")
     outage, setbacks = finding.outage, finding.setbacks
+    # A setback is a group of settlements that failed for one reason; the largest comes first. The
+    # statement describes those with at least a tenth of its value.
+    main = [part for part in setbacks[:MAX_REASONS] if 10 * part.value >= setbacks[0].value]
+    briefs = [reasons.describe_failure(part, wording.money, is_brief=True) for part in main]
     summary = remark = ""
-    if setbacks:
-        summary, remark = reasons.describe_failure(setbacks[0], wording.money, is_brief=True)
+    if len(briefs) == 1:
+        summary, remark = briefs[0]
+    elif briefs:  # Each of the two sentences takes one failure together with its reason.
+        summary, remark = (f"{what}: {why}" if why else what for what, why in briefs)
+        remark = f"besides, {remark}"
     if len(setbacks) > 1:
         summary = f"of this amount, {summary}"
 
     details: list[str] = []
-    # A setback is a group of settlements that failed for one reason; the largest comes first. The
-    # details describe those with at least a tenth of its value.
-    main = [part for part in setbacks[:MAX_REASONS] if 10 * part.value >= setbacks[0].value]
     if setbacks[1:] or (main and reasons.has_many_parties(main[0])):
         for setback in main:
             details += reasons.describe_failure(setback, wording.money)

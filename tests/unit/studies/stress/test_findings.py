@@ -45,6 +45,64 @@ def test_a_failure_names_the_payee_and_the_bank_that_lacked_the_cash(stress):
     assert "knock-on effect of what alder could not send" in sheet
 
 
+AUCTION = """
+schema = 6
+duration = 2027-03-02T12:00:00
+calendar = { start = 2027-03-01, hours = "09:00-17:00" }
+consensus.signatures = "fast"
+[genesis]
+include = "none"
+country = "CZ"
+currencies = ["CZK"]
+parties = [
+  { id = "treasury", role = "ministry" },
+  { id = "cnb", role = "central-bank" },
+  { id = "north", role = "bank", balance = ["100 million CZK"] },
+  { id = "south", role = "bank", balance = ["100 million CZK"] },
+  { id = "alpen", role = "bank", country = "AT", balance = ["100 million CZK"] },
+]
+[[genesis.series]]
+id = "BOND"
+instrument = "bond"
+issue_date = 2027-03-02
+maturity_date = 2032-03-02
+terms = { bids = "coupon", pricing = "uniform" }
+rules.max_abroad = "30%"
+[[workload]]
+kind = "days"
+per_usd = { CZK = 23 }
+[[workload]]
+kind = "auction"
+id = "march"
+series = "BOND"
+target = "100 million CZK"
+bids = [
+  { dealer = "alpen", amount = "25 million CZK", rate = 4.0 },
+  { dealer = "north", amount = "25 million CZK", rate = 4.1 },
+  { dealer = "south", amount = "50 million CZK", rate = 4.2 },
+]
+opens = 2027-03-01T09:30:00
+first_bid = 2027-03-01T10:30:00
+closes = 2027-03-01T11:00:00
+allots = 2027-03-01T14:00:00
+settles = 2027-03-02T11:00:00
+"""
+
+
+def test_a_failure_names_the_missing_bid_and_the_foreign_bid_that_lapses_without_it(tmp_path):
+    test = chainsim.stress(AUCTION, out=tmp_path, targets=["south"], for_="3h", every="8h")
+    setbacks = test.findings.sections[0].failure.setbacks
+    assert [(part.ground, part.code, part.value) for part in setbacks] == [
+        ("winners-missing", "", 50_000_000_00),
+        ("lapsed", "E_ABROAD", 25_000_000_00),
+    ]
+    first_sheet = test.page.read_text("utf-8").partition("</section>")[0]
+    assert re.search(
+        "50.00 million CZK stayed unsold.*did not arrive in time.*25.00 million CZK.*abroad",
+        first_sheet,
+    )
+
+
 def test_what_fails_anyway_is_stated_once_and_is_no_finding(stress):
     section, sheet = stress("workload[1].steps[4].body.amount=9000.00 EUR")
     assert section.failure is None
