@@ -18,6 +18,19 @@ def test_unreadable_scenario_path_is_reported(tmp_path: Path) -> None:
         load("a\0b.toml")
 
 
+@pytest.mark.parametrize("argument", ["r", "./r", "r/"])
+def test_run_folder_is_refused_with_the_path_of_its_scenario(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, argument: str
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    for name in ("r", "quick"):
+        Path(name).mkdir()
+        Path(name, "scenario.toml").touch()
+    with pytest.raises(ScenarioErrors, match=r"give its scenario instead: r.scenario\.toml"):
+        load(argument)
+    assert load("quick").name == "quick"  # A folder doesn't hide a shipped scenario.
+
+
 def test_unknown_shipped_name_is_reported_with_a_suggestion() -> None:
     with pytest.raises(ScenarioErrors, match='called "quik"; did you mean "quick"'):
         load("quik")
