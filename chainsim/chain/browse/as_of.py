@@ -31,7 +31,11 @@ def source_as_of(source: Source, when: When) -> Source:
     try:
         height = _height_at(source, text)
         return source.ending_with(state_after(source.database, source.origin, height))
-    except (UnitError, NoCode, OtherCode) as error:
+    except NoCode as error:
+        # Nothing is wrong with the run or the moment, so the message doesn't name the run.
+        need = f'the state at "{text}" is computed from the blocks up to then'
+        raise Refused(sanitise_line(f"{need}, and {error}")) from None
+    except (UnitError, OtherCode) as error:
         problem = str(error)
     except NoState as reason:
         remedy = "Run its scenario.toml again"

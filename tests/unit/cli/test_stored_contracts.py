@@ -80,6 +80,15 @@ def test_executing_blocks_needs_the_name_of_each_contract(chainsim, command):
     assert chainsim(*command.split(), "--exec", BOTH).returncode == 0
 
 
+def test_an_earlier_state_needs_code_only_once_a_block_uses_a_contract(chainsim):
+    assert chainsim("show", "@last", "dealer-a", "--at", "500ms").returncode == 0
+    refused = chainsim("show", "@last", "dealer-a", "--at", "3s", COLUMNS="300")
+    assert refused.stderr.startswith(
+        'Error: the state at "3s" is computed from the blocks up to then, and executing the blocks '
+        f"needs their contracts; if you trust that code, add --exec {BOTH}"
+    )
+
+
 @pytest.mark.parametrize(("edit", "code"), [("n + 100", 2), ("n // 0", 2), ("n  # a remark", 0)])
 def test_an_edited_contract_gives_the_stored_results_or_is_named_as_the_cause(chainsim, edit, code):
     Path(f"{MODULE}.py").write_text(CODE.replace("= n", f"= {edit}"))
