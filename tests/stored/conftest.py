@@ -3,6 +3,7 @@
 import shutil
 import sys
 from collections.abc import Iterator, Sequence
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -24,16 +25,17 @@ def release(request) -> Path:
 @pytest.fixture(scope="module")
 def equal_scenarios_load_once() -> Iterator[None]:
     """All folders of a deployment contain the same scenario, and many tests open each sample."""
-    load, loaded = loader.load, {}
+    load_text = cache(loader.load_text)
 
-    def load_once(path: str, settings: Sequence[str] = (), *, stored: bool = False) -> Scenario:
-        key = Path(path).read_bytes(), tuple(settings), stored
-        if key not in loaded:
-            loaded[key] = load(path, settings, stored=stored)
-        return loaded[key]
+    def load_text_once(text: str, overrides: Sequence[str], *, stored: bool) -> Scenario:
+        return load_text(text, overrides=tuple(overrides), stored=stored)
+
+    def load_once(path: str, overrides: Sequence[str] = (), *, stored: bool = False) -> Scenario:
+        return load_text_once(Path(path).read_text("utf-8"), overrides, stored=stored)
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(loader, "load", load_once)
+        patch.setattr(loader, "load_text", load_text_once)
         yield
 
 

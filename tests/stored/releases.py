@@ -1,5 +1,7 @@
 """The releases whose samples are stored here, oldest first."""
 
+from collections.abc import Sequence
+from itertools import cycle, product
 from pathlib import Path
 
 from tests.cases import sized
@@ -46,3 +48,8 @@ def releases_with_deployment(sample: str) -> list[str]:
     releases = releases_with(f"deployment-{sample}.tar.xz")
     alike = ("dfea528", "e9ebb4c", "d26e56b")
     return sized([release for release in releases if release not in alike], releases)
+
+
+def in_turn[T](releases: Sequence[str], cases: Sequence[T]) -> list[tuple[str, T]]:
+    """Pairs each release with the next of ``cases``, or at full size with all of them."""
+    return sized(list(zip(releases, cycle(cases))), list(product(releases, cases)))

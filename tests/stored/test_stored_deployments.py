@@ -15,8 +15,9 @@ from chainsim.processes.deployed.intents import INTENTS
 from chainsim.processes.deployed.orders import operation_of, order_of
 from chainsim.processes.journal import Reader
 from nodes.ledger.versions import LATEST_RULES
+from tests.cases import sized
 from tests.stored.deployment import SAMPLES, block_hashes, http_get, metric_series, metric_types
-from tests.stored.releases import releases_with_deployment
+from tests.stored.releases import in_turn, releases_with_deployment
 from tests.stored.upgraded import collected, operate, restored
 from tests.unit.processes.network import VALIDATORS, Network
 
@@ -30,6 +31,8 @@ DEPLOYMENTS = [
     for sample in (*SAMPLES, "successor")
     for commit in releases_with_deployment(sample)
 ]
+COLLECTED = in_turn(releases_with_deployment("pbft"), (*SAMPLES, "successor"))
+"""Collecting takes as long as operating, and the traces of a release all have the same format."""
 PAYMENT = 'source = "bank-a/cash", target = "bank-b/cash", amount = "1.00 PKR"'
 BOND_OF_RULES_6 = (
     'id = "EQUAL", instrument = "bond", denomination = "100 PKR", issuer_account = "mof/cash", '
@@ -79,9 +82,10 @@ def test_a_released_deployment_replays_its_chain_accepts_a_payment_and_passes_co
     verified = verify_folder(tmp_path / "net/v2")
     assert (verified.complete, verified.tip) == (True, expected["blocks"][-1][1]), verified
     operate(tmp_path, restart_and_pay, expected, sample != "snapshot")
-    summary = collected(chainsim)
-    assert summary["height"] == len(expected["blocks"]) + 1
-    assert summary["transactions"]["final"] == summary["height"] - expected.get("empty_blocks", 0)
+    if (commit, sample) in COLLECTED:
+        summary, height = collected(chainsim), len(expected["blocks"]) + 1
+        assert summary["height"] == height
+        assert summary["transactions"]["final"] == height - expected.get("empty_blocks", 0)
 
 
 def test_collect_keeps_the_signed_checkpoints_in_the_traces_of_released_nodes(
@@ -161,7 +165,7 @@ async def upgrade_to_the_latest_rules(network: Network, rules: int) -> None:
 
 @pytest.mark.parametrize(
     ("commit", "rules"),
-    [("f4a4dff", 1), ("8c7a066", 2), ("835668c", 3), ("560c052", 4), ("4401baa", 5)],
+    [("f4a4dff", 1), ("4401baa", 5), *sized([], [("8c7a066", 2), ("835668c", 3), ("560c052", 4)])],
 )
 def test_a_released_deployment_upgrades_to_the_latest_rules_and_pays_a_reference_once(
     chainsim, tmp_path: Path, commit: str, rules: int

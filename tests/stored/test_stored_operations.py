@@ -7,6 +7,7 @@ successor definitions. ``deployment.py`` and ``deployment.toml`` describe the st
 import csv
 import json
 import shutil
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -14,7 +15,7 @@ import pytest
 from nodes.ledger.store.kinds import DEBT, PARTY, PAYMENT, QUEUE_SHARE, SERIES
 from tests.cases import sized
 from tests.stored.deployment import INVOICE, SAMPLES
-from tests.stored.releases import RULES_VERSIONS, releases_with_deployment
+from tests.stored.releases import RULES_VERSIONS, in_turn, releases_with_deployment
 from tests.stored.upgraded import collected, operate, restored
 from tests.unit.processes.conftest import blocking, submit
 from tests.unit.processes.network import Network
@@ -32,11 +33,10 @@ RESULT_FIELDS = {
 }
 """The fields of a result in ``submit --json``, as released by 8c7a066."""
 
-
-@pytest.fixture(params=releases_with_deployment("recovery"))
-def commit(request) -> str:
-    """A release that has these formats."""
-    return request.param
+COMMITS = releases_with_deployment("recovery")
+"""The releases that have these formats. Each of their files is opened, also below full size."""
+SOME_COMMITS = sized((COMMITS[0], COMMITS[-1]), COMMITS)
+"""The releases for a case that opens no other file than the remaining cases do."""
 
 
 @pytest.fixture
@@ -69,6 +69,7 @@ def rows(table: Path) -> list[dict[str, str]]:
 
 
 @pytest.mark.parametrize("sample", sized(["snapshot"], SAMPLES))
+@pytest.mark.parametrize("commit", SOME_COMMITS)
 def test_a_stored_queued_payment_and_offer_settle_and_a_stored_holiday_stays(
     chainsim, call, tmp_path: Path, commit: str, sample: str
 ) -> None:
@@ -97,8 +98,12 @@ def test_a_stored_queued_payment_and_offer_settle_and_a_stored_holiday_stays(
 
 
 @pytest.mark.parametrize(
-    ("sample", "has_intents"),
-    [(sample, has) for sample in ("snapshot", "successor") for has in (True, False)],
+    ("commit", "sample", "has_intents"),
+    [
+        *product(COMMITS, ["snapshot"], [True]),
+        *product(SOME_COMMITS, ["snapshot"], [False]),
+        *product(SOME_COMMITS, ["successor"], [True, False]),
+    ],
 )
 def test_repeating_a_stored_reference_returns_the_first_result_and_pays_nothing(
     call, tmp_path: Path, commit: str, sample: str, has_intents: bool
@@ -254,7 +259,10 @@ def test_a_stored_chain_keeps_its_direct_sale_its_protected_names_and_the_unit_o
     operate(tmp_path, work)
 
 
-@pytest.mark.parametrize("file", ["signed.json", "unsigned.json"])
+@pytest.mark.parametrize(
+    ("commit", "file"),
+    [*product(COMMITS, ["unsigned.json"]), *product(SOME_COMMITS, ["signed.json"])],
+)
 def test_request_file_of_an_earlier_release_takes_effect_once_and_its_copy_is_a_duplicate(
     call, submit, tmp_path: Path, commit: str, file: str
 ) -> None:
@@ -271,7 +279,7 @@ def test_request_file_of_an_earlier_release_takes_effect_once_and_its_copy_is_a_
     operate(tmp_path, work)
 
 
-@pytest.mark.parametrize("sample", SAMPLES)
+@pytest.mark.parametrize(("commit", "sample"), in_turn(COMMITS, list(SAMPLES)))
 def test_a_stored_block_archive_alone_exports_the_complete_chain(
     chainsim, tmp_path: Path, commit: str, sample: str
 ) -> None:
@@ -291,6 +299,7 @@ def test_a_stored_block_archive_alone_exports_the_complete_chain(
     assert types >= {"OFFER_SETTLE", "PAYMENT_SETTLE", "HOLIDAYS_ADD", "COUPON_PAY"}
 
 
+@pytest.mark.parametrize("commit", COMMITS)
 def test_recovery_file_of_an_earlier_release_applies_and_a_pending_payment_is_paid_once(
     chainsim, call, tmp_path: Path, commit: str
 ) -> None:
@@ -314,9 +323,11 @@ def test_recovery_file_of_an_earlier_release_applies_and_a_pending_payment_is_pa
         assert "In doubt, and left out" in done.stdout
         assert ("(reference in-doubt) has no effect" in done.stdout) == (folder.name == "bank-a")
     operate(tmp_path, work)
-    collected(chainsim)
+    if commit in SOME_COMMITS:  # Today's code wrote the successor's files.
+        collected(chainsim)
 
 
+@pytest.mark.parametrize("commit", COMMITS)
 def test_chain_retired_by_a_recovery_in_an_earlier_release_can_be_exported(
     chainsim, tmp_path: Path, commit: str
 ) -> None:

@@ -42,33 +42,38 @@ from tests.cases import sized
 from tests.stored.releases import RULES_VERSIONS
 from tests.stored.runs import (
     ABSENCE,
+    ADVISED,
     BESU,
     BOND_FORK,
     BOTH_SITES,
     COUPON,
+    COUPONS,
     CREDIT,
     DEPOSIT,
     DIVERGED,
     ESCAPED,
-    EXTENDED,
     EXTERNAL,
     EXTERNALS,
     FAILED_ALWAYS,
     FORK,
     FRIDAY,
     GOVERNED,
+    HELD,
     INVESTIGATED_BESU,
     LATE,
     LATER_BESU,
     LATER_OVERSEAS,
-    LED,
     LICENSOR,
+    LIMITED,
     LOADED,
     LOADED_BESU,
     MIXED,
+    MOVED,
     NAMED,
     NODE,
+    OUTSIDER,
     OVERSEAS,
+    OVERTAKEN,
     OWN_CHECK,
     PAXOS,
     PROBED,
@@ -77,13 +82,15 @@ from tests.stored.runs import (
     REAL,
     REPO,
     RETAIL,
+    RETIRED,
     RUNS,
-    SEIZED,
     SET_ASIDE,
     SMALL_QUORUM,
     SPENT_TWICE,
     STANDBY,
     TENDERMINT,
+    TRADING,
+    UNSEATED,
     VERBS,
     WITHOUT_SCHEMA,
     assert_recorded_figures,
@@ -110,8 +117,17 @@ FORKED = (
     SMALL_QUORUM,
 )
 
-LONG = sized((COUPON, OVERSEAS, LATER_OVERSEAS, RETAIL, FRIDAY), ())
-"""Long runs, which below full size are replayed, but neither investigated nor run again."""
+LONG = (COUPON, OVERSEAS, LATER_OVERSEAS, RETAIL, FRIDAY)
+RUN_ELSEWHERE = (
+    *(DIVERGED, BOTH_SITES, OWN_CHECK, SMALL_QUORUM, VERBS, OUTSIDER, GOVERNED, TRADING),
+    *(MOVED, UNSEATED, RETIRED, ADVISED, HELD, LIMITED, OVERTAKEN, COUPONS),
+)
+"""Other files of this folder run these scenarios, and compare more than an exit code."""
+ONLY_REPLAYED = sized((*LONG, *RUN_ELSEWHERE), ())
+UNFORKED = [name for name in RUNS if name not in (*FORKED, *EXTERNALS, RAFT)]
+"""The runs in which forensics finds no fork. Raft declares no forensics."""
+REPORTED = (FORK, REAL, RETAIL, EXTERNAL, RAFT, ABSENCE, CREDIT, MIXED, OWN_CHECK, VERBS, REPO)
+"""Each kind of run, from old and recent releases."""
 
 
 @pytest.fixture(params=RUNS)
@@ -121,19 +137,11 @@ def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
     return copied(request.param, tmp_path)
 
 
-REPORTED = (FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE, NAMED, EXTENDED, CREDIT, STANDBY)
-
-
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "run",
-    sized([*REPORTED, MIXED, OWN_CHECK, VERBS, GOVERNED, LED, SEIZED, REPO], RUNS),
-    indirect=True,
-)
+@pytest.mark.parametrize("run", sized(REPORTED, RUNS), indirect=True)
 def test_the_report_of_a_stored_run_shows_its_recorded_summary(
     chainsim: Chainsim, run: str
 ) -> None:
-    """The sample has a run of each release, and each kind of run."""
     pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
     done = chainsim("report", run)
     assert done.returncode == 0, done.stderr
@@ -258,12 +266,11 @@ def test_forensics_names_the_culprits_of_a_stored_fork_under_besu_rules(
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "run", [name for name in RUNS if name not in (*FORKED, *EXTERNALS, RAFT, *LONG)], indirect=True
+    "run", sized((QUIET, REAL, DIVERGED, LICENSOR, DEPOSIT), UNFORKED), indirect=True
 )
 def test_forensics_reports_no_fork_for_a_stored_run_without_one(
     chainsim: Chainsim, run: str
 ) -> None:
-    """Raft declares no forensics."""
     done = chainsim("forensics", run)
     assert done.returncode == 0, done.stderr
     assert done.stdout.startswith("No fork: ")
@@ -296,6 +303,8 @@ def test_stored_evidence_files_still_verify(chainsim: Chainsim, tmp_path: Path) 
 
 
 @pytest.mark.slow
+@pytest.mark.diagonal
+@pytest.mark.parametrize("run", RUNS, indirect=True)
 @pytest.mark.parametrize("form", ["beancount", "csv", "goaml"])
 def test_a_stored_chain_exports_as_beancount_csv_and_goaml(
     chainsim: Chainsim, run: str, form: str
@@ -310,7 +319,8 @@ def test_a_stored_chain_exports_as_beancount_csv_and_goaml(
 def test_compare_accepts_stored_runs_and_finds_a_run_equal_to_itself(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
-    runs = [copied(name, tmp_path) for name in RUNS]
+    """``test_stored_figures.py`` compares each run with itself."""
+    runs = [copied(name, tmp_path) for name in sized((QUIET, BESU, CREDIT, MIXED, REPO), RUNS)]
     assert chainsim("compare", QUIET, QUIET).returncode == 0
     assert chainsim("compare", *runs).returncode == 1
     chainsim("run", f"runs/{QUIET}/scenario.toml", "--out", "new")
@@ -321,18 +331,19 @@ def test_compare_accepts_stored_runs_and_finds_a_run_equal_to_itself(
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_summary_runs")
 def test_the_scenario_of_a_stored_run_gives_its_recorded_exit_code(
     chainsim: Chainsim, run: str
 ) -> None:
     for command in ("show", "validate"):
         done = chainsim(command, f"runs/{run}/scenario.toml")
         assert done.returncode == 0, done.stderr
-    if run in LONG:
+    if run in ONLY_REPLAYED:
         return
     code = chainsim("run", f"runs/{run}/scenario.toml", "--trace", "off").returncode
     # An external protocol needs --exec. A limit on p99 passed an overload up to release 0.18.0,
     # and a contract that loses a hold passed in 0.20.0.
-    changed = dict.fromkeys(EXTERNALS, 2) | {"sandbox-1-2a6bf717": 1, "deposit-1-6313efcd": 3}
+    changed = dict.fromkeys(EXTERNALS, 2) | {PROBED: 1, DEPOSIT: 3}
     assert code == changed.get(run, summary_of(run)["exit_code"])
 
 
