@@ -32,7 +32,7 @@ from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.spans import NEVER_US, Spans
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
-from chainsim.runs.follow_ups.needs import for_summary
+from chainsim.runs.follow_ups.needs import for_scenario, for_summary
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from consensus.common.catch_up import SILENCE
@@ -132,14 +132,18 @@ class Facts:
 
 
 class Trial:
-    """One run of a market, with the facts of its trace and what chainsim says about it."""
+    """One run of a market, with the facts of its trace and what chainsim says about it.
 
-    def __init__(self, market: Table) -> None:
+    Without ``probes``, it lacks the costly runs that measure uptime and overload for a summary.
+    """
+
+    def __init__(self, market: Table, *, probes: bool = True) -> None:
         self.market = market
         self.scenario = load(market)
         recorder = Recorder()
         self.facts = Facts(recorder)
-        simulation = build(self.scenario, recorder, memoise=True, needs=for_summary(self.scenario))
+        needs = for_summary(self.scenario) if probes else for_scenario(self.scenario)
+        simulation = build(self.scenario, recorder, memoise=True, needs=needs)
         self.context = simulation.context
         self.result = simulation.run()
         simulation.discard()
@@ -444,7 +448,8 @@ def idle_standby_changes_nothing(trial: Trial) -> Iterator[str]:
     for site in idle:
         del site["standby"]
     if idle:
-        yield _unless(_amounts(Trial(market)) == _amounts(trial), "an idle standby changes amounts")
+        other = Trial(market, probes=False)
+        yield _unless(_amounts(other) == _amounts(trial), "an idle standby changes amounts")
 
 
 def stranded_party_moves(trial: Trial) -> Iterator[str]:
@@ -619,12 +624,12 @@ OF_ONE_RUN = (
     completion_is_true,
     stranded_party_moves,
     both_sites_leave_no_escape,
-    idle_standby_changes_nothing,
-    harmless_fault_leaves_recovery,
 )
+OF_VARIANTS = (idle_standby_changes_nothing, harmless_fault_leaves_recovery)
+"""Each of these also runs a changed market."""
 OF_OUTPUTS = (report_agrees, dashboard_agrees, varied_row_agrees, stress_row_agrees)
 """Each of these runs the market again, so they take turns."""
-RELATIONS = (*OF_ONE_RUN, *OF_OUTPUTS, browsing_agrees)
+RELATIONS = (*OF_ONE_RUN, *OF_VARIANTS, *OF_OUTPUTS, browsing_agrees)
 
 
 def surveyed_market(seed: int) -> Table:
@@ -644,8 +649,13 @@ def surveyed_market(seed: int) -> Table:
     )
 
 
-def survey(seeds: Iterable[int], *, outputs: bool = True) -> tuple[Counter[str], list[str]]:
-    """For each relation, the number of scenarios in which it applied; and all its breaches."""
+def survey(
+    seeds: Iterable[int], *, outputs: bool = True, all_variants: bool = True
+) -> tuple[Counter[str], list[str]]:
+    """For each relation, the number of scenarios in which it applied; and all its breaches.
+
+    Without ``all_variants``, each relation in ``OF_VARIANTS`` is left out once it has applied.
+    """
     applied = Counter(dict.fromkeys((relation.__name__ for relation in RELATIONS), 0))
     breaches = []
     with warnings.catch_warnings():
@@ -653,6 +663,9 @@ def survey(seeds: Iterable[int], *, outputs: bool = True) -> tuple[Counter[str],
         for seed in seeds:
             trial = Trial(surveyed_market(seed))
             relations = [*OF_ONE_RUN]
+            for relation in OF_VARIANTS:
+                if all_variants or not applied[relation.__name__]:
+                    relations.append(relation)
             if outputs:
                 relations.append(OF_OUTPUTS[seed % len(OF_OUTPUTS)])
             if "steps" in trial.market:

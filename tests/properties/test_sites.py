@@ -26,8 +26,9 @@ the last market a party must move."""
 
 @pytest.mark.usefixtures("shared_runs")
 def test_every_relation_applies_to_some_market_and_holds_in_all():
-    applied, breaches = survey(sized(SEEDS, range(60)))
-    also_applied, more_breaches = survey(FURTHER, outputs=sized(False, True))
+    is_full = sized(False, True)
+    applied, breaches = survey(sized(SEEDS, range(60)), all_variants=is_full)
+    also_applied, more_breaches = survey(FURTHER, outputs=is_full, all_variants=is_full)
     applied.update(also_applied)
     assert breaches + more_breaches == []
     assert [name for name, count in applied.items() if not count] == []
@@ -56,9 +57,10 @@ def test_a_waiting_amount_that_is_wrong_by_a_cent_breaks_the_relation(
     assert any(dashboard_agrees(short_of_cash))
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_an_absent_banks_order_and_payment_are_held_up_although_an_operator_waits_its_turn():
     # Birch is down when it is to buy bills for 7,802.76 EUR, and to pay 4,923.38 EUR.
-    trial = Trial(surveyed_market(24))
+    trial = Trial(surveyed_market(24), probes=False)
     assert trial.summary.measured["value_held_up"].value == 7802_76 + 4923_38
     assert set(dashboard_agrees(trial)) == {""}
 
@@ -66,5 +68,5 @@ def test_an_absent_banks_order_and_payment_are_held_up_although_an_operator_wait
 def test_generated_verbs_that_are_reported_as_done_explain_the_holdings():
     market = site_market(4, has_verbs=True)
     del market["expect"]["beside"]  # this relation doesn't read the run without faults
-    trial = Trial(market)
+    trial = Trial(market, probes=False)
     assert list(done_verbs_explain_the_holdings(trial)) == [""] * 6
