@@ -1,6 +1,7 @@
-"""A pytest plugin: ``-m "not slow"`` doesn't import the files that are slow as a whole.
+"""A pytest plugin: ``-m slow`` and ``-m "not slow"`` import only files with tests that they select.
 
-Importing them would take many seconds, and some need libraries that ``make test`` doesn't install.
+Importing them would take many seconds, and some slow files need libraries that ``make test``
+doesn't install.
 """
 
 import re
@@ -16,6 +17,17 @@ SLOW_FILE = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.slow\b", re.MULTILINE
 def is_slow_file(path: Path) -> bool:
     """Whether ``path`` is a test file that marks all its tests as slow."""
     return path.match("test_*.py") and SLOW_FILE.search(path.read_text("utf-8")) is not None
+
+
+def is_quick_file(path: Path) -> bool:
+    """Whether ``path`` is a test file that marks none of its tests as slow."""
+    return path.match("test_*.py") and "mark.slow" not in path.read_text("utf-8")
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    if config.getoption("markexpr") == "slow" and is_quick_file(collection_path):
+        return True
+    return None
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -38,7 +50,11 @@ class LeftOut:
         return True
 
     def pytest_deselected(self, items: Sequence[pytest.Item]) -> None:
-        self._tests += sum(1 for item in items if item.get_closest_marker("slow"))
+        slow = [item for item in items if item.get_closest_marker("slow")]
+        self._tests += len(slow)
+        for path in {item.path for item in slow}:
+            if is_quick_file(path):  # No session of CI would run its slow tests.
+                raise pytest.UsageError(f"{path} has slow tests, so it must say pytest.mark.slow")
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         if hasattr(session.config, "workeroutput"):

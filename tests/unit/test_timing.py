@@ -52,6 +52,21 @@ def test_the_quick_selection_imports_no_slow_file_and_counts_what_it_left_out(
 
 
 @pytest.mark.slow
+def test_the_slow_selection_imports_no_file_without_the_mark(pytester, root) -> None:
+    (root / A).write_text(MIXED)
+    (root / B).write_text("import absent\n")
+    pytester.runpytest_subprocess("-m", "slow").assert_outcomes(passed=3)
+
+
+@pytest.mark.slow
+def test_a_slow_mark_that_the_slow_selection_would_miss_is_an_error(pytester, root) -> None:
+    (root / A).write_text(MIXED.replace("pytest.mark.slow", "getattr(pytest.mark, 'slow')"))
+    result = pytester.runpytest_subprocess("-m", "not slow")
+    assert result.ret == pytest.ExitCode.USAGE_ERROR
+    result.stderr.fnmatch_lines(["*test_a.py has slow tests*"])
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "passed"), [([], 5), ([B], 1), (["-m", "slow"], 4), (["-m", "slow or not slow"], 5)]
 )
