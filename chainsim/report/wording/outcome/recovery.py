@@ -124,7 +124,8 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
         if not (self.has_real_days and (self.outages or self.resumed_in_time is False)):
             return ()
         bound = "" if self.is_over else "at least "
-        stop = f"the stop lasted {bound}{long_duration(self.longest_us)}"
+        which = "the longest stop" if self.outages > 1 else "the stop"
+        stop = f"{which} lasted {bound}{long_duration(self.longest_us)}"
         of_network = (stop, self.after_fault) if self.outages else ()
         margin = "; ".join(filter(None, (self.absence_clause, *of_network)))
         scope = ""
