@@ -14,8 +14,8 @@ from msgspec import inspect
 from consensus.declaring.lookup import PROTOCOLS, declaration_of
 from scenarios.errors import join
 from scenarios.files.options import FileTable
-from scenarios.loading.stage1_read.merge_with_base import BY_ID
-from scenarios.loading.stage2_convert.stage import FAMILIES
+from scenarios.loading.converting.phase import FAMILIES
+from scenarios.loading.reading.merge_with_base import BY_ID
 from scenarios.schema import Consensus, Scenario
 from scenarios.syntax.conversion import struct_type
 from scenarios.syntax.descriptions import as_text, descriptions

@@ -15,7 +15,7 @@ from chainsim.api.values import Settings, as_text, plain, settings_as_overrides
 from chainsim.support.exit_codes import Refused
 from chainsim.support.user_warnings import warn_of_scenario
 from scenarios.files.summary import FileSummary
-from scenarios.loading.stage1_read.by_hand import Note, with_options
+from scenarios.loading.reading.by_hand import Note, with_options
 from scenarios.schema import Scenario
 from scenarios.syntax.shorthands import MAX_VALIDATORS
 from scenarios.values.units import UnitError, parse_duration

@@ -29,7 +29,7 @@ from chainsim.studies.stress.runs import seeded
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.stopping import POLL_S, Abandoned, checkpoint, is_interrupted, time_limit
 from chainsim.support.text.quantities import format_rate, long_duration, rounded_us, seconds
-from scenarios.loading.stage1_read.by_hand import SEARCH
+from scenarios.loading.reading.by_hand import SEARCH
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting

@@ -44,7 +44,7 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import public_function
 from chainsim.users_protocols.external import commands
 from scenarios.files.summary import FileSummary
-from scenarios.loading.stage1_read.by_hand import SWEEP
+from scenarios.loading.reading.by_hand import SWEEP
 from scenarios.schema import Scenario
 from scenarios.support import shell
 

@@ -33,7 +33,7 @@ from chainsim.users_protocols.external import commands
 from consensus.declaring.lookup import without_users_code
 from scenarios.errors import did_you_mean
 from scenarios.files.summary import FileSummary
-from scenarios.loading.stage1_read.by_hand import DURATION, RATE, SANDBOX
+from scenarios.loading.reading.by_hand import DURATION, RATE, SANDBOX
 from scenarios.schema import Scenario
 
 

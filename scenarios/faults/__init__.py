@@ -4,7 +4,7 @@ To add a fault:
 
 1. Write a subclass of ``Fault`` with ``tag="KIND"`` in the module for its family, such as
    ``network``, and add it to that module's ``FAMILY``. Give it a line in ``EXAMPLES`` in
-   ``scenarios.loading.stage1_read.fault_line``. If it affects a run before its own start time, say
+   ``scenarios.loading.reading.fault_line``. If it affects a run before its own start time, say
    so in ``chainsim.runs.paired_runs.branching``. ``STEADY`` lets the simulator skip idle time while
    the fault is active; set it only if the fault doesn't count or collect messages, or make random
    choices, on an idle network.

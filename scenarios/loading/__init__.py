@@ -1,8 +1,8 @@
-"""The stages that turn a scenario file into a valid ``Scenario``; ``scenarios.loader`` calls them.
+"""The phases that turn a scenario file into a valid ``Scenario``; ``scenarios.loader`` calls them.
 
-The folders ``stage1_read`` to ``stage4_warn`` run in that order, and each has its entry points in
-``stage.py``. Before the last stage, ``slips`` refuses the values that were probably not meant.
-Several stages use the other folders: ``cross_field_rules`` finds errors that involve several
-fields, ``user_notation`` rewrites amounts and dates, and ``programmes`` expands auctions that
-repeat.
+The folders ``reading``, ``converting``, ``checking`` and ``warning`` run in that order, and each
+has its entry points in ``phase.py``. Before the last phase, ``slips`` refuses the values that were
+probably not meant. Several phases use the other folders: ``cross_field_rules`` finds errors that
+involve several fields, ``user_notation`` rewrites amounts and dates, and ``programmes`` expands
+auctions that repeat.
 """

@@ -1,7 +1,7 @@
 """Named flags for the ways in which each *schema* (version of the scenario format) reads text.
 
 Only the loader asks for them. A flag defined as ``Rule(3)`` is true from schema 3 on. The other
-differences between schemas are defaults, which ``loading.stage2_convert.migration`` turns into
+differences between schemas are defaults, which ``loading.converting.migration`` turns into
 ordinary settings.
 """
 

@@ -46,7 +46,7 @@ KNOWN = {
     "verbs/planner": 2,
     "verbs/register": 1,
     "verbs/upgrades": 1,
-    "stage4_warn/market_warnings": 1,
+    "warning/market_warnings": 1,
     "workload/auction_book": 1,
     "workload/trades": 1,
 }

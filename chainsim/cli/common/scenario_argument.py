@@ -64,7 +64,7 @@ def load(
     """
     from chainsim.api import loading
     from consensus.declaring.lookup import allow_users_code, is_withheld
-    from scenarios.loading.stage1_read.by_hand import Note
+    from scenarios.loading.reading.by_hand import Note
 
     if imports == "unless-stored" and not run_folder.is_stored_scenario(Path(argument)):
         allow_users_code()

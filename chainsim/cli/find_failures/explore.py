@@ -151,7 +151,7 @@ def command(
     from chainsim.cli.common.junit_file import collect_junit_suites
     from chainsim.cli.common.progress import interruptible
     from chainsim.cli.common.sweep_progress import Terminal
-    from scenarios.loading.stage1_read.by_hand import SWEEP
+    from scenarios.loading.reading.by_hand import SWEEP
 
     with collect_junit_suites(junit, scenario) as suites:
         first, last = parse_seed_range(seeds)

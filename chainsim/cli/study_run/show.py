@@ -180,7 +180,7 @@ def _print_toml(scenario: str, overrides: tuple[str, ...]) -> None:
     """Prints a scenario with all defaults. That is how users read a file before they trust it, so
     only a shipped scenario's code is imported unasked."""
     from scenarios.loader import resolved_toml
-    from scenarios.loading.stage1_read.saved_by import COPY_HEADER
+    from scenarios.loading.reading.saved_by import COPY_HEADER
     from scenarios.user_code.users_code import withheld_code
 
     is_shipped = scenario in shipped()

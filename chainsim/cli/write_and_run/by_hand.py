@@ -15,7 +15,7 @@ from chainsim.support.exit_codes import Refused
 from nodes.byzantine import BEHAVIOURS
 from scenarios.derived_facts import ledger_nodes
 from scenarios.loader import shipped
-from scenarios.loading.stage1_read.by_hand import (
+from scenarios.loading.reading.by_hand import (
     DEFAULT_AT,
     FAULT,
     LIVE,
@@ -23,7 +23,7 @@ from scenarios.loading.stage1_read.by_hand import (
     VALIDATORS,
     example,
 )
-from scenarios.loading.stage1_read.fault_line import EXAMPLES
+from scenarios.loading.reading.fault_line import EXAMPLES
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.support import shell
 from scenarios.support.short_lists import join_capped

@@ -15,11 +15,11 @@ from chainsim.cli.write_and_run.run_request import Request
 from chainsim.runs.assembly.memory_limit import require_memory, steady_transaction_count
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.quantities import plural
-from scenarios.loading.stage1_read.by_hand import DURATION, RATE, SEARCH, STAGE, with_options
-from scenarios.loading.stage2_convert.load_options import (
+from scenarios.loading.converting.load_options import (
     first_load,
     rate_with_unit,
 )
+from scenarios.loading.reading.by_hand import DURATION, RATE, SEARCH, STAGE, with_options
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_setting
 

@@ -201,7 +201,7 @@ def command(
     from chainsim.api.junit import suite_of_run
     from chainsim.cli.common.junit_file import collect_junit_suites
     from chainsim.cli.write_and_run import batch, by_hand, load_options, stage_chart
-    from scenarios.loading.stage1_read.by_hand import LIMIT, SANDBOX, with_options
+    from scenarios.loading.reading.by_hand import LIMIT, SANDBOX, with_options
 
     request = Request(sources=scenario or (SANDBOX,), **given)
     sources, overrides, vary = request.sources, request.overrides, request.vary
@@ -353,7 +353,7 @@ def _spec_checks(request: Request, loaded: Scenario) -> tuple[str, ...]:
 def _own_expectations(request: Request, source: str) -> Expect | None:
     """The expectations that remain once the user types a command into the dashboard."""
     from scenarios import loader
-    from scenarios.loading.stage1_read.by_hand import TYPED
+    from scenarios.loading.reading.by_hand import TYPED
 
     try:
         return loader.load(source, (*request.overrides, f"{TYPED}="), request.seed).expect
@@ -367,7 +367,7 @@ def _run_and_record(request: Request, source: str, loaded: Scenario) -> RunSumma
     from chainsim.cli.write_and_run import load_options
     from chainsim.runs.folder_writing.recorded import record, run_recorded
     from chainsim.runs.follow_ups.needs import may_need_baseline
-    from scenarios.loading.stage2_convert.load_options import load_end_us
+    from scenarios.loading.converting.load_options import load_end_us
 
     out, level, live = request.out, request.level, request.live
     pace = dashboard.speed_of(request.speed, live=live)

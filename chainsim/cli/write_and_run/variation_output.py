@@ -30,7 +30,7 @@ from chainsim.studies.planning.medians import group_by_point
 from chainsim.studies.planning.money import HARM_PHRASES
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.support.text.quantities import plural
-from scenarios.loading.stage1_read.by_hand import RATE
+from scenarios.loading.reading.by_hand import RATE
 from scenarios.tables.metrics import PROGRAMME_PEAKS
 
 

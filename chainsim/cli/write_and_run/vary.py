@@ -47,7 +47,7 @@ from chainsim.studies.stress.selection import leading_rows, quoted_rows
 from chainsim.support.exit_codes import ExitCode, Refused, decisive_exit_code
 from chainsim.support.output_kinds import CHART, STRESS_PAGE, write_output
 from chainsim.support.system.cores import available_cores
-from scenarios.loading.stage1_read.by_hand import LIMIT, SEARCH, with_options
+from scenarios.loading.reading.by_hand import LIMIT, SEARCH, with_options
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting, split_values

@@ -13,7 +13,7 @@ from nodes.byzantine import BEHAVIOURS
 from scenarios.errors import lines_by_group, quoted, typo_hint
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF
-from scenarios.loading.stage2_convert.stage import FAMILIES
+from scenarios.loading.converting.phase import FAMILIES
 from scenarios.loading.user_notation.typed_verbs import rewrite_typed_fields
 from scenarios.loading.user_notation.verb_amounts import require_clear_price
 from scenarios.schema import Scenario

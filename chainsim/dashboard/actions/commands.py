@@ -32,11 +32,11 @@ from nodes.ledger.values.codes import E_DUP
 from scenarios.errors import ScenarioErrors
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF, verb_table
+from scenarios.loading.checking.implied import with_workloads
+from scenarios.loading.converting.load_options import rate_with_unit
 from scenarios.loading.cross_field_rules.rules import problems
-from scenarios.loading.stage1_read.by_hand import changed_by_hand
-from scenarios.loading.stage1_read.fault_line import read_fault_line, stated_fault_table
-from scenarios.loading.stage2_convert.load_options import rate_with_unit
-from scenarios.loading.stage3_check.implied import with_workloads
+from scenarios.loading.reading.by_hand import changed_by_hand
+from scenarios.loading.reading.fault_line import read_fault_line, stated_fault_table
 from scenarios.plan.node_names import NodeNames
 from scenarios.schema import Scenario
 from scenarios.syntax.typed_line import split_line, unquoted

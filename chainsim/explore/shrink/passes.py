@@ -22,7 +22,7 @@ from consensus.types import TWIN, max_faulty
 from nodes.byzantine import behaviour_traits
 from scenarios.derived_facts import conduct, protocol_declaration
 from scenarios.faults import Fault
-from scenarios.loading.stage3_check.implied import with_workloads
+from scenarios.loading.checking.implied import with_workloads
 from scenarios.market.genesis import has_assets, make_genesis
 from scenarios.plan.context import context_of
 from scenarios.plan.submissions import plan_of, workload_submissions

@@ -23,7 +23,7 @@ from chainsim.explore.sweep.outcome import DETAIL, SEVERITY, Outcome, fault_kind
 from chainsim.results.storage.run_folder import SCENARIO, SUMMARY
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
-from scenarios.loading.stage1_read.saved_by import repeats_finds_of, with_release_header
+from scenarios.loading.reading.saved_by import repeats_finds_of, with_release_header
 from scenarios.schema import Scenario
 from scenarios.user_code.users_code import withheld_code
 

@@ -12,7 +12,7 @@ from chainsim.support.text.quantities import long_duration
 from consensus.settings import Settings
 from consensus.types import Committee
 from scenarios.errors import ScenarioErrors
-from scenarios.loading.stage4_warn.retuning import prepare_change
+from scenarios.loading.warning.retuning import prepare_change
 from scenarios.plan.node_names import NodeNames
 from scenarios.plan.retuning import with_changes
 from scenarios.schema import Scenario

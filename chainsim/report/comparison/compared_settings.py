@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 
 from chainsim.report.wording.variants.settings import Settings, targets_of
 from chainsim.support.text.prose import first_few, join_with_and
-from scenarios.loading.stage1_read.shipped_expectations import DROPPED_KEYS
+from scenarios.loading.reading.shipped_expectations import DROPPED_KEYS
 from scenarios.syntax.raw import Raw
 from scenarios.values.units import UnitError, parse_duration
 

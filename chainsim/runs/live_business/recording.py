@@ -18,10 +18,10 @@ from scenarios.derived_facts import is_long_run, last_planned_us
 from scenarios.faults import Fault
 from scenarios.faults.base import NEVER
 from scenarios.faults.clock import ClockFault
+from scenarios.loading.checking.implied import with_workloads
 from scenarios.loading.cross_field_rules.fault_budget import relax_safety_if_over_f
 from scenarios.loading.cross_field_rules.retuning import retuning_problems
-from scenarios.loading.stage3_check.implied import with_workloads
-from scenarios.loading.stage4_warn.retuning import settings_warnings
+from scenarios.loading.warning.retuning import settings_warnings
 from scenarios.plan.attackers import hostile_parties
 from scenarios.plan.node_names import NodeNames
 from scenarios.plan.submissions import plan_of

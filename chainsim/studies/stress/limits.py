@@ -16,7 +16,7 @@ from chainsim.results.judging.expectations.bounds import limit_line
 from chainsim.results.values.summary import ExpectationLine
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.ranking import Ranking
-from scenarios.loading.stage1_read.shipped_expectations import DROPPED_KEYS
+from scenarios.loading.reading.shipped_expectations import DROPPED_KEYS
 from scenarios.market.genesis import decimals_of
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import Expect, ExpectMetric

@@ -18,7 +18,7 @@ from scenarios.faults import FAULTS, Fault
 from scenarios.faults.base import STAGE_ENDED
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.membership import VERB_OF
-from scenarios.loading.stage2_convert.stage import FAMILIES
+from scenarios.loading.converting.phase import FAMILIES
 from scenarios.loading.user_notation.notation import Notation
 from scenarios.loading.user_notation.scenario_toml import scenario_to_document
 from scenarios.schema import Scenario
@@ -32,7 +32,7 @@ _FAR_US: Final = 1 << 60
 def parse_fault_line(base: Scenario, line: str, fields: Mapping[str, Any]) -> dict[str, Any]:
     """Parse a line in the notation of the option ``--fault``, such as ``"link to=r1 loss=50%"``.
     Returns its table, including ``kind``, updated with ``fields``. Raises ``WrongUse``."""
-    from scenarios.loading.stage1_read.fault_line import add_default_targets, stated_fault_table
+    from scenarios.loading.reading.fault_line import add_default_targets, stated_fault_table
 
     try:
         table = stated_fault_table(line) | _kwargs_to_table(fields)
@@ -63,7 +63,7 @@ def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int
     A trailing underscore is dropped (``from_``, ``for_``). Raises ``WrongUse`` with the scenario
     loader's message if the fields are invalid.
     """
-    from scenarios.loading.stage1_read import fault_line
+    from scenarios.loading.reading import fault_line
 
     if kind not in FAULTS:
         raise WrongUse(fault_line.unknown_fault_message(str(kind)))
@@ -121,7 +121,7 @@ def read_table[T: msgspec.Struct](cls: type[T], fields: Mapping[str, Any], path:
 def check_fault(base: Scenario, fault: Fault, now_us: int) -> None:
     """Raise ``WrongUse`` if a fault names unknown nodes, begins in the past, or changes the
     validator set."""
-    from scenarios.loading.stage1_read.fault_line import single_fault_problems
+    from scenarios.loading.reading.fault_line import single_fault_problems
 
     if fault.kind in VERB_OF:
         raise WrongUse(

@@ -7,8 +7,8 @@ from typing import Any, Final
 
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 from scenarios.errors import join
+from scenarios.loading.checking.phase import Valid
 from scenarios.loading.slips.slip import Slip
-from scenarios.loading.stage3_check.stage import Valid
 
 _FOR_PRIVATE_USE: Final = re.compile("AA|Q[M-Z]|X[A-Z]|ZZ")
 """The codes that ISO 3166 leaves to its users, as for an invented country."""

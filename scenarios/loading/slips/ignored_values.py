@@ -8,8 +8,8 @@ from consensus.errors import ConfigurationError
 from nodes.byzantine import BEHAVIOURS
 from scenarios.derived_facts import protocol_declaration
 from scenarios.faults.byzantine import ByzantineFault
+from scenarios.loading.checking.phase import Valid
 from scenarios.loading.slips.slip import Slip
-from scenarios.loading.stage3_check.stage import Valid
 from scenarios.plan.clients import fault_selectors
 from scenarios.syntax.conversion import entries
 from scenarios.values.units import show_duration

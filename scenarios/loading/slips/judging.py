@@ -9,6 +9,7 @@ from itertools import chain
 from typing import Final
 
 from scenarios.errors import ScenarioError, ScenarioErrors
+from scenarios.loading.checking.phase import Valid, locate_errors, restate_as_written
 from scenarios.loading.slips.country_codes import country_code_slips
 from scenarios.loading.slips.ignored_values import (
     cut_stage_slips,
@@ -27,7 +28,6 @@ from scenarios.loading.slips.numbers import (
 )
 from scenarios.loading.slips.slip import Slip, is_users
 from scenarios.loading.slips.unequal_coupons import unequal_coupon_slips
-from scenarios.loading.stage3_check.stage import Valid, locate_errors, restate_as_written
 from scenarios.syntax.raw import array_at
 from scenarios.syntax.toml_writer import to_inline_toml
 

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import OK
+from scenarios.loading.checking.phase import Valid
 from scenarios.loading.slips.slip import Slip
-from scenarios.loading.stage3_check.stage import Valid
 from scenarios.plan.order import body_of
 from scenarios.verbs.spec import Verb
 from scenarios.workload.verbs import Verbs, surroundings_of

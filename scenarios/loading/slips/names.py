@@ -9,10 +9,10 @@ from collections.abc import Iterator, Mapping
 
 from scenarios.derived_facts import ledger_nodes
 from scenarios.errors import quoted
+from scenarios.loading.checking.phase import Valid
 from scenarios.loading.cross_field_rules.latencies import valid_matrix
 from scenarios.loading.cross_field_rules.placement import first_city_fault
 from scenarios.loading.slips.slip import Slip
-from scenarios.loading.stage3_check.stage import Valid
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.market.node_groups import owner_of
 from scenarios.places.city_names import city_fields

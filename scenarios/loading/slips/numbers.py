@@ -6,8 +6,8 @@ Writing the unit, such as a percent sign, confirms a number.
 from collections.abc import Iterator
 from typing import Final
 
+from scenarios.loading.checking.phase import Valid
 from scenarios.loading.slips.slip import Slip
-from scenarios.loading.stage3_check.stage import Valid
 
 MAX_USUAL_LOSS_PPM: Final = 200_000
 

@@ -2,8 +2,8 @@
 
 from typing import NamedTuple
 
-from scenarios.loading.stage1_read.saved_by import COPY_HEADER
-from scenarios.loading.stage3_check.stage import Valid
+from scenarios.loading.checking.phase import Valid
+from scenarios.loading.reading.saved_by import COPY_HEADER
 
 
 class Slip(NamedTuple):

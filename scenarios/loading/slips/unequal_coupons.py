@@ -11,8 +11,8 @@ from typing import Final
 from nodes.ledger.instruments.periods import periods
 from nodes.ledger.instruments.presets import PRESETS, conventions
 from nodes.ledger.values.records import Series
+from scenarios.loading.checking.phase import Valid
 from scenarios.loading.slips.slip import Slip
-from scenarios.loading.stage3_check.stage import Valid
 from scenarios.syntax.raw import Raw, steps_with_paths, table_at, tables_with_paths
 
 ACTUAL_DAYS: Final = ("ACT/365", "ACT/360")

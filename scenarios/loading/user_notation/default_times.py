@@ -60,7 +60,7 @@ def fill_default_times(document: dict[str, Any], hours: str, days: DayGrid) -> N
     """
     try:
         parse_hours(hours)
-    except UnitError:  # a later stage of loading reports it
+    except UnitError:  # a later phase of loading reports it
         hours = ALL_DAY
     opens_us, closes_us = OpeningHours(hours, days.day_us, days.openings_us).of_day(0)
     offset_us = OpeningHours(hours, days.day_us).of_day(0)[0]  # from a day's start to its opening
@@ -114,5 +114,5 @@ def _default_us(kind: str, name: str) -> int:
 def _is_at_least(duration: Any, least_us: int) -> bool:
     try:
         return parse_duration(duration) >= least_us
-    except UnitError:  # a later stage of loading reports it
+    except UnitError:  # a later phase of loading reports it
         return False

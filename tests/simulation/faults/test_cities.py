@@ -8,8 +8,8 @@ import pytest
 import chainsim
 from chainsim.studies.stress.outages.variants import Variants
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
+from scenarios.loading.converting.moved_outages import with_moved_outages
 from scenarios.loading.cross_field_rules.rules import selectable_cities
-from scenarios.loading.stage2_convert.moved_outages import with_moved_outages
 from scenarios.places.cities import client_cities, stated_cities
 from scenarios.syntax.similar_names import similar_pairs
 from tests.cases import sized

@@ -15,7 +15,7 @@ from chainsim.studies.stress.screening.refusals import screening_obstacle
 from chainsim.support.exit_codes import Refused
 from consensus.pbft.replica import Replica
 from scenarios.loader import ScenarioErrors, load_text
-from scenarios.loading.stage4_warn.few_leaders import few_leaders_warnings
+from scenarios.loading.warning.few_leaders import few_leaders_warnings
 from tests.cases import sized
 from tests.simulation.consensus.leader_orders import backwards, two_views_each, variant
 from tests.simulation.runs import BASE, Run

@@ -14,8 +14,8 @@ from chainsim.trace.records import MessageMoved
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF
 from scenarios.loader import load
-from scenarios.loading.stage1_read.by_hand import example
-from scenarios.loading.stage1_read.fault_line import stated_fault_table
+from scenarios.loading.reading.by_hand import example
+from scenarios.loading.reading.fault_line import stated_fault_table
 from scenarios.syntax.toml_writer import to_inline_toml
 from tests.cases import sized
 from tests.unit.dashboard.support import live, until

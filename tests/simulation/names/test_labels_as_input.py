@@ -11,7 +11,7 @@ from chainsim.report.wording.summary.figure_texts import GAP, figure_rows
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import CheckFailed, NotReached, WrongUse, cluster
 from scenarios.loader import load, load_text, resolved_toml
-from scenarios.loading.stage2_convert.limits import read_limit
+from scenarios.loading.converting.limits import read_limit
 from scenarios.tables.metric_text import figure_named
 from scenarios.tables.metrics import METRICS
 from tests.unit.cli.conftest import chainsim

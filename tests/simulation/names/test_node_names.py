@@ -8,7 +8,7 @@ from chainsim.studies.stress.outages.targets import partly_tested_notes, target_
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import cluster
 from scenarios.loader import load
-from scenarios.loading.stage1_read.fault_line import read_fault_line
+from scenarios.loading.reading.fault_line import read_fault_line
 from tests.unit.dashboard.support import live, until
 
 GROWN = ["--validators=5", "consensus.signatures=fast"]

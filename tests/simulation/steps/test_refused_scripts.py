@@ -9,7 +9,7 @@ from chainsim.explore.shrink.shrinker import shrink
 from chainsim.testing import Order, cluster
 from nodes.ledger.transactions import decode
 from scenarios.loader import load_text, resolved_toml
-from scenarios.loading.stage1_read.saved_by import with_release_header
+from scenarios.loading.reading.saved_by import with_release_header
 from scenarios.loading.user_notation.scenario_toml import brief_toml
 from scenarios.plan.submissions import plan_of
 from scenarios.tables.expect_spec import Expect

@@ -21,7 +21,7 @@ from chainsim.studies.stress.outages.variants import Variants
 from chainsim.studies.stress.screening import estimates, rows
 from chainsim.studies.stress.screening.probe import Probe
 from chainsim.support.exit_codes import Refused
-from scenarios.loading.stage2_convert.moved_outages import with_moved_outages
+from scenarios.loading.converting.moved_outages import with_moved_outages
 from tests.cases import sized
 from tests.simulation.studies.estimated import estimate
 from tests.simulation.studies.screened_day import DAY

@@ -4,7 +4,7 @@ import pytest
 
 import chainsim
 from scenarios.errors import ScenarioErrors
-from scenarios.loading.stage1_read.fault_line import stated_fault_table
+from scenarios.loading.reading.fault_line import stated_fault_table
 
 MARKET = {
     "parties": ["alice", "bob"],

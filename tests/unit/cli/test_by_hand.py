@@ -9,8 +9,8 @@ import pytest
 from chainsim.cli.write_and_run.by_hand import lengthen_for_dashboard
 from scenarios.faults import FAULTS
 from scenarios.loader import brief_toml, load, load_text
-from scenarios.loading.stage1_read.by_hand import example, with_options
-from scenarios.loading.stage1_read.fault_line import read_fault_line
+from scenarios.loading.reading.by_hand import example, with_options
+from scenarios.loading.reading.fault_line import read_fault_line
 from scenarios.plan.submissions import plan_of
 from scenarios.workload.trades import Trades
 from tests.unit.cli.conftest import Chainsim

@@ -10,7 +10,7 @@ from chainsim.dashboard.app import App
 from chainsim.dashboard.drawing.terminal import KeyReader
 from chainsim.dashboard.model.prompt import Prompt
 from scenarios.loader import load
-from scenarios.loading.stage1_read.fault_line import stated_fault_table
+from scenarios.loading.reading.fault_line import stated_fault_table
 from scenarios.syntax.typed_line import split_line
 from tests.unit.dashboard.support import finish, live, press, screen
 

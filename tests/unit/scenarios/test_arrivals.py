@@ -14,9 +14,9 @@ import pytest
 
 from chainsim.runs.build import build
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
-from scenarios.loading.stage1_read.saved_by import COPY_HEADER, with_release_header
-from scenarios.loading.stage1_read.sources import Source
-from scenarios.loading.stage3_check.stage import is_saved_run
+from scenarios.loading.checking.phase import is_saved_run
+from scenarios.loading.reading.saved_by import COPY_HEADER, with_release_header
+from scenarios.loading.reading.sources import Source
 from scenarios.schema import Scenario
 from scenarios.workload.steady import Steady
 from tests.unit.scenarios.bare_market import plan

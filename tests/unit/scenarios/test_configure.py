@@ -5,8 +5,8 @@ import pytest
 from consensus.settings import EpochSettings, Settings
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import brief_toml, load_text, resolved_toml
-from scenarios.loading.stage1_read.by_hand import VALIDATORS
-from scenarios.loading.stage4_warn.retuning import prepare_change
+from scenarios.loading.reading.by_hand import VALIDATORS
+from scenarios.loading.warning.retuning import prepare_change
 from scenarios.market.committee import keyless_committee
 from scenarios.plan.seats import planned_retunings
 

@@ -3,7 +3,7 @@
 import pytest
 
 from scenarios import loader
-from scenarios.loading.stage4_warn.collateral import collateral_warnings
+from scenarios.loading.warning.collateral import collateral_warnings
 from scenarios.plan.order import body_of
 from scenarios.plan.submissions import plan_of
 from tests.simulation.markets.market_day import HOUR, pay, scenario, script, step

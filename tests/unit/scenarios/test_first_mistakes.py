@@ -6,7 +6,7 @@ import pytest
 
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text
-from scenarios.loading.stage1_read.fault_line import read_fault_line
+from scenarios.loading.reading.fault_line import read_fault_line
 from scenarios.support.data_files import shipped_text
 
 MARKET = 'schema = 6\nname = "mine"\nextends = "programme"\nreplace = ["workload", "expect"]\n'

@@ -1,7 +1,7 @@
 """A scenario keeps its genesis when a tool replaces its workloads and saves it."""
 
 from scenarios.loader import load_text, resolved_toml
-from scenarios.loading.stage3_check.implied import with_workloads
+from scenarios.loading.checking.implied import with_workloads
 from scenarios.market.genesis import cheap_keys, make_genesis
 from tests.simulation.markets.euro_market import AUCTION, MARKET
 

@@ -4,7 +4,7 @@ import pytest
 
 import chainsim
 from scenarios.loader import load, load_text, shipped
-from scenarios.loading.stage4_warn.issue_rates import rate_warnings
+from scenarios.loading.warning.issue_rates import rate_warnings
 from scenarios.plan.context import cheap_context
 from scenarios.schema import Scenario
 

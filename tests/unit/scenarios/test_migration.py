@@ -7,7 +7,7 @@ import pytest
 from chainsim import run
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
-from scenarios.loading.stage1_read.saved_by import with_release_header
+from scenarios.loading.reading.saved_by import with_release_header
 from scenarios.market.genesis import cheap_genesis, rules_version
 
 HEAD = 'name = "m"\nduration = "60s"\nvalidators = 4\n'

@@ -3,7 +3,7 @@
 import pytest
 
 from scenarios import loader
-from scenarios.loading.stage1_read.by_hand import as_option
+from scenarios.loading.reading.by_hand import as_option
 from scenarios.support import shell
 
 

@@ -6,7 +6,7 @@ from decimal import Decimal
 import pytest
 
 from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml, shipped
-from scenarios.loading.stage1_read.saved_by import COPY_HEADER, with_release_header
+from scenarios.loading.reading.saved_by import COPY_HEADER, with_release_header
 from scenarios.loading.user_notation.verb_amounts import require_clear_price
 from scenarios.syntax.similar_names import similar_pairs
 from scenarios.verbs.spec import VerbError

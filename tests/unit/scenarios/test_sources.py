@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
-from scenarios.loading.stage1_read.sources import MAX_BYTES
+from scenarios.loading.reading.sources import MAX_BYTES
 from tests.unit.scenarios.files.sovereign_market import BASE
 
 
@@ -64,10 +64,10 @@ def test_the_size_limit_covers_an_endless_base_and_is_higher_for_saved_files(tmp
     file = tmp_path / "large.toml"
     file.write_text(resolved_toml(load("quick")) + "#" * 5_000)
     monkeypatch.setattr(
-        "scenarios.loading.stage1_read.sources.MAX_BYTES", file.read_text().index("[genesis]")
+        "scenarios.loading.reading.sources.MAX_BYTES", file.read_text().index("[genesis]")
     )
     assert load(str(file)).name == "quick"
-    monkeypatch.setattr("scenarios.loading.stage1_read.sources.MAX_SAVED_BYTES", 5_000)
+    monkeypatch.setattr("scenarios.loading.reading.sources.MAX_SAVED_BYTES", 5_000)
     with pytest.raises(ScenarioErrors, match="at most 5,000 bytes"):
         load(str(file))
     file.write_text('extends = "/dev/zero"')

@@ -6,7 +6,7 @@ import pytest
 
 from chainsim.support.wall_clock import all_threads_cpu_s
 from scenarios.loader import ScenarioErrors, load, load_text
-from scenarios.loading.stage2_convert.limits import read_limit
+from scenarios.loading.converting.limits import read_limit
 from scenarios.places.cities import matrix_names
 from scenarios.syntax.overrides import parse_setting
 

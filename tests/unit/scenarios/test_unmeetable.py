@@ -3,7 +3,7 @@
 import pytest
 
 from scenarios.loader import ScenarioErrors, load_text
-from scenarios.loading.stage1_read.by_hand import Note
+from scenarios.loading.reading.by_hand import Note
 
 pytestmark = pytest.mark.slow
 

@@ -31,7 +31,7 @@ from scenarios.faults.effects import OnMessages, Slowdown, WrongClock
 from scenarios.faults.network import Partition
 from scenarios.faults.outsider import FORMER_KEYS, Outsider
 from scenarios.faults.process import Crash, Restart
-from scenarios.loading.stage4_warn.resent_messages import retransmission_note
+from scenarios.loading.warning.resent_messages import retransmission_note
 from scenarios.schema import Scenario
 from scenarios.values.client_ids import party_of
 

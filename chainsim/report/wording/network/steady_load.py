@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.steady_load import WINDOW_SETTING, Delay, ServedLoad
 from chainsim.support.text.quantities import format_rate, long_duration
-from scenarios.loading.stage1_read.by_hand import DURATION
+from scenarios.loading.reading.by_hand import DURATION
 from scenarios.tables.metrics import LOAD_PERCENTILES
 from scenarios.values.units import SECOND_US
 

@@ -20,7 +20,7 @@ from chainsim.results.tables.run_tables import Tables
 from chainsim.results.values.steady_load import Backlog, second_half
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks
-from scenarios.loading.stage2_convert.lengthening import lengthened_to
+from scenarios.loading.converting.lengthening import lengthened_to
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import Expect, ExpectMetric

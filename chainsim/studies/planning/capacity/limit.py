@@ -4,8 +4,8 @@ import msgspec
 
 from chainsim.checks.contract_figure import ContractFigure
 from chainsim.studies.planning.variation import RunRow
+from scenarios.loading.converting.limits import read_limit
 from scenarios.loading.cross_field_rules.expect import limit_problems
-from scenarios.loading.stage2_convert.limits import read_limit
 from scenarios.market.genesis import cheap_genesis
 from scenarios.plan.context import planned_names
 from scenarios.schema import Scenario

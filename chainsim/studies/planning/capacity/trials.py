@@ -25,7 +25,7 @@ from chainsim.studies.planning.capacity.probe import is_uniform, probe_of
 from chainsim.studies.planning.measuring import bottleneck_by_trial, measure
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.support.exit_codes import Refused
-from scenarios.loading.stage2_convert.load_options import MAX_IMPLIED_COUNT, too_long_problem
+from scenarios.loading.converting.load_options import MAX_IMPLIED_COUNT, too_long_problem
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.tables.metrics import LOAD_PERCENTILES

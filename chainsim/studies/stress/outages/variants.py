@@ -31,8 +31,8 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.users_protocols.external.commands import exec_flag
 from scenarios.faults.base import Fault
-from scenarios.loading.stage1_read.by_hand import as_option
-from scenarios.loading.stage2_convert.moved_outages import with_moved_outages
+from scenarios.loading.converting.moved_outages import with_moved_outages
+from scenarios.loading.reading.by_hand import as_option
 from scenarios.market.genesis import has_assets
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario

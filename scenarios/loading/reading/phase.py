@@ -1,4 +1,4 @@
-"""The first stage of loading a scenario; ``read_file`` is its entry point.
+"""The first phase of loading a scenario; ``read_file`` is its entry point.
 
 It parses the file, merges it over its *bases* (the files that it ``extends``), and applies the
 *overrides* from the command line, such as ``--set seed=3``. The result is still unvalidated TOML.
@@ -12,10 +12,10 @@ import msgspec
 
 from scenarios.errors import ScenarioError
 from scenarios.files.summary import Report
-from scenarios.loading.stage1_read.by_hand import HandChanges
-from scenarios.loading.stage1_read.overridden import lost_city_warnings
-from scenarios.loading.stage1_read.saved_by import states_defaults
-from scenarios.loading.stage1_read.sources import Source
+from scenarios.loading.reading.by_hand import HandChanges
+from scenarios.loading.reading.overridden import lost_city_warnings
+from scenarios.loading.reading.saved_by import states_defaults
+from scenarios.loading.reading.sources import Source
 from scenarios.syntax import shorthands
 from scenarios.syntax.overrides import Setting, apply
 from scenarios.syntax.raw import Raw, table_at
@@ -23,7 +23,7 @@ from scenarios.tables.meanings import Meanings, Schema
 
 
 class LoadRequest(msgspec.Struct, frozen=True):
-    """The arguments of ``scenarios.loader.load_text``, which all stages can consult."""
+    """The arguments of ``scenarios.loader.load_text``, which all phases can consult."""
 
     text: str
     name: str
@@ -43,7 +43,7 @@ class LoadRequest(msgspec.Struct, frozen=True):
 
 
 class Read(msgspec.Struct, frozen=True):
-    """The result of this stage: a file merged over its bases, and changed by the overrides."""
+    """The result of this phase: a file merged over its bases, and changed by the overrides."""
 
     request: LoadRequest
     source: Source
@@ -57,7 +57,7 @@ class Read(msgspec.Struct, frozen=True):
 
     @property
     def document(self) -> Raw:
-        """The file's tables, which the later stages rewrite in place."""
+        """The file's tables, which the later phases rewrite in place."""
         return self.source.document
 
     @property

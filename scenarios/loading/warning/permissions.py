@@ -11,8 +11,8 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_LICENCE
+from scenarios.loading.checking.phase import Valid
 from scenarios.loading.cross_field_rules.planned_issues import outline
-from scenarios.loading.stage3_check.stage import Valid
 from scenarios.plan.submissions import workload_name
 from scenarios.values.derived_ids import account_id
 from scenarios.workload.auction import Auction, bidder_role_message

@@ -18,8 +18,8 @@ from msgspec.structs import replace
 
 from nodes.ledger.conventions.currencies import decimal_places_of
 from scenarios.errors import ScenarioError, typo_hint, unknown
-from scenarios.loading.stage1_read.sources import Source
-from scenarios.loading.stage1_read.stage import Read
+from scenarios.loading.reading.phase import Read
+from scenarios.loading.reading.sources import Source
 from scenarios.market.genesis import first_business_day
 from scenarios.market.genesis_merge import (
     by_key,

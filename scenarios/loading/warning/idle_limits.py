@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import PartyRegister, SeriesRestrict
 from nodes.ledger.values.records import LIMITS
+from scenarios.loading.checking.phase import Valid
 from scenarios.loading.cross_field_rules.planned_issues import outline
-from scenarios.loading.stage3_check.stage import Valid
 from scenarios.market.genesis import rules_version
 from scenarios.tables.genesis_spec import HOLDER_ROLES
 from scenarios.workload.base import Context

@@ -25,12 +25,12 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from scenarios.errors import ScenarioErrors
-from scenarios.loading.stage1_read.saved_by import STEADY_KINDS
-from scenarios.loading.stage1_read.sources import Source
-from scenarios.loading.stage1_read.stage import Read
-from scenarios.loading.stage2_convert import old_genesis
-from scenarios.loading.stage2_convert.day_guess import SHORT_DAY, DayGuess
-from scenarios.loading.stage2_convert.short_forms import ShortForms
+from scenarios.loading.converting import old_genesis
+from scenarios.loading.converting.day_guess import SHORT_DAY, DayGuess
+from scenarios.loading.converting.short_forms import ShortForms
+from scenarios.loading.reading.phase import Read
+from scenarios.loading.reading.saved_by import STEADY_KINDS
+from scenarios.loading.reading.sources import Source
 from scenarios.loading.user_notation.default_times import DAILY
 from scenarios.schema import Scenario
 from scenarios.support.data_files import shipped_text

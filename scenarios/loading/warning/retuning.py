@@ -16,7 +16,7 @@ from consensus.types import Committee
 from scenarios.derived_facts import conduct
 from scenarios.errors import ScenarioErrors
 from scenarios.loading.cross_field_rules.retuning import change_problems
-from scenarios.loading.stage4_warn.few_leaders import few_leaders_warnings, list_warnings
+from scenarios.loading.warning.few_leaders import few_leaders_warnings, list_warnings
 from scenarios.plan.retuning import (
     TIMEOUTS,
     default_timeout_us,

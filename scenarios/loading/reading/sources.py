@@ -18,8 +18,8 @@ import msgspec
 
 from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
 from scenarios.files.references import data_file_advice, prefix_file_paths
-from scenarios.loading.stage1_read.merge_with_base import Extension
-from scenarios.loading.stage1_read.saved_by import (
+from scenarios.loading.reading.merge_with_base import Extension
+from scenarios.loading.reading.saved_by import (
     looks_saved_by_chainsim,
     migrate_saved_file,
     names_release,
@@ -291,7 +291,7 @@ def _parse(text: str, source: str) -> dict[str, Any]:
 
 
 def _depth(document: dict[str, Any]) -> int:
-    """The nesting depth of a document's tables and arrays, which later stages recurse through."""
+    """The nesting depth of a document's tables and arrays, which later phases recurse through."""
     depth = 0
     level: list[Any] = [document]
     while level:

@@ -19,7 +19,7 @@ from msgspec import inspect
 
 from nodes.ledger.conventions.currencies import CURRENCIES, USD
 from scenarios.errors import ScenarioError, ScenarioErrors, quoted
-from scenarios.loading.stage1_read.stage import Read
+from scenarios.loading.reading.phase import Read
 from scenarios.loading.user_notation.amounts import amount_keys, amounts_of
 from scenarios.loading.user_notation.default_times import is_steady
 from scenarios.market.genesis_merge import NOTHING

@@ -16,8 +16,8 @@ from msgspec.structs import replace
 
 from scenarios.errors import ScenarioError, quoted
 from scenarios.loading.cross_field_rules.fault_budget import budget_problems
-from scenarios.loading.stage1_read.shipped_expectations import drop_shipped_expectations
-from scenarios.loading.stage1_read.sources import Source
+from scenarios.loading.reading.shipped_expectations import drop_shipped_expectations
+from scenarios.loading.reading.sources import Source
 from scenarios.plan.clients import fault_selectors
 from scenarios.plan.node_names import NodeNames
 from scenarios.schema import Scenario
@@ -91,7 +91,7 @@ def as_option(override: str) -> str:
 
 def example(kind: str) -> str:
     """The options that try a kind of fault in the sandbox."""
-    from scenarios.loading.stage1_read.fault_line import EXAMPLES
+    from scenarios.loading.reading.fault_line import EXAMPLES
 
     option = f'{FAULT} "{kind} {EXAMPLES[kind]}"'
     needs_spare = kind in ("remove-validator", "proactive-recovery")
@@ -191,7 +191,7 @@ class HandChanges:
 
     def _read_fault(self, line: str) -> dict[str, Any]:
         """Parse a fault's line. If it adds an unknown validator, add that node to the document."""
-        from scenarios.loading.stage1_read.fault_line import fault_table
+        from scenarios.loading.reading.fault_line import fault_table
 
         validators: list[Any] = [node.get("id") for node in tables(self._document, "validators")]
         # "v3" may be a position among the validators, or the id of a node that a workload admits

@@ -7,8 +7,8 @@ file or an override, is always judged. The *document* is the parsed file, merged
 from collections.abc import Collection
 from typing import Final
 
-from scenarios.loading.stage1_read.saved_by import allowed_refusals
-from scenarios.loading.stage1_read.sources import Source
+from scenarios.loading.reading.saved_by import allowed_refusals
+from scenarios.loading.reading.sources import Source
 from scenarios.support.data_files import shipped
 from scenarios.syntax.raw import table_at
 

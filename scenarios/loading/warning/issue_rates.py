@@ -14,9 +14,9 @@ from datetime import date
 from nodes.ledger.conventions.calendar import business_days_before
 from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.values.codes import E_FX_STALE
+from scenarios.loading.checking.phase import Valid
 from scenarios.loading.cross_field_rules.planned_issues import issues_in_plan
-from scenarios.loading.stage3_check.stage import Valid
-from scenarios.loading.stage4_warn.step_roles import role_warnings
+from scenarios.loading.warning.step_roles import role_warnings
 from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
 from scenarios.workload.auction import Auction

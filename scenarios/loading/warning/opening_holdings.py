@@ -13,8 +13,8 @@ from nodes.ledger.rules import RuleSet
 from nodes.ledger.store.tally import count_holders
 from nodes.ledger.transactions import ClaimAdd, SeriesRestrict
 from nodes.ledger.values.records import UNKNOWN_COUNTRY, Party, Series
+from scenarios.loading.checking.phase import Valid
 from scenarios.loading.cross_field_rules.planned_issues import outline
-from scenarios.loading.stage3_check.stage import Valid
 from scenarios.market.genesis import rules_version
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.support.short_lists import join_capped

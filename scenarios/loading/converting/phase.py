@@ -1,4 +1,4 @@
-"""The second stage of loading a scenario: from parsed TOML (the *document*) to a ``Scenario``.
+"""The second phase of loading a scenario: from parsed TOML (the *document*) to a ``Scenario``.
 
 ``expand_document`` rewrites the document's shorthands, such as ``validators = 4``, in their long
 form, and reads the data files (CSV or spreadsheets) that it names. ``convert_document`` then builds
@@ -16,20 +16,20 @@ from scenarios.errors import ScenarioError, ScenarioErrors
 from scenarios.faults import FAULTS, Fault
 from scenarios.files.references import Located
 from scenarios.files.summary import FileSummary
+from scenarios.loading.converting import lengthening, load_options
+from scenarios.loading.converting.day_guess import DayGuess
+from scenarios.loading.converting.default_timeouts import fit_timeouts
+from scenarios.loading.converting.funded_transfers import with_funded_transfers
+from scenarios.loading.converting.implied_end import implied_duration_us
+from scenarios.loading.converting.implied_market import ImpliedMarket
+from scenarios.loading.converting.limits import expand_limits
+from scenarios.loading.converting.migration import LoadBase, Migration
+from scenarios.loading.converting.run_length import length_problem
+from scenarios.loading.converting.short_forms import ShortForms
+from scenarios.loading.converting.written_amounts import written_texts
 from scenarios.loading.programmes.expansion import Programmes
-from scenarios.loading.stage1_read.sources import check_depth
-from scenarios.loading.stage1_read.stage import Read
-from scenarios.loading.stage2_convert import lengthening, load_options
-from scenarios.loading.stage2_convert.day_guess import DayGuess
-from scenarios.loading.stage2_convert.default_timeouts import fit_timeouts
-from scenarios.loading.stage2_convert.funded_transfers import with_funded_transfers
-from scenarios.loading.stage2_convert.implied_end import implied_duration_us
-from scenarios.loading.stage2_convert.implied_market import ImpliedMarket
-from scenarios.loading.stage2_convert.limits import expand_limits
-from scenarios.loading.stage2_convert.migration import LoadBase, Migration
-from scenarios.loading.stage2_convert.run_length import length_problem
-from scenarios.loading.stage2_convert.short_forms import ShortForms
-from scenarios.loading.stage2_convert.written_amounts import written_texts
+from scenarios.loading.reading.phase import Read
+from scenarios.loading.reading.sources import check_depth
 from scenarios.loading.user_notation.load_stages import choose_rate_or_stages
 from scenarios.loading.user_notation.notation import Notation, rewrite_early_values
 from scenarios.loading.user_notation.prices import unclear_price_errors

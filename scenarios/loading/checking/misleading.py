@@ -12,7 +12,7 @@ it, so an older file can still serve as the base of a newer one.
 from collections.abc import Callable, Mapping
 
 from scenarios.errors import ScenarioError
-from scenarios.loading.stage1_read.sources import Source
+from scenarios.loading.reading.sources import Source
 from scenarios.syntax.raw import Raw
 from scenarios.tables.meanings import Meanings
 

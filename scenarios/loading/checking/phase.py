@@ -1,6 +1,6 @@
-"""The third stage of loading a scenario: ``check`` finds errors, and ``accept`` raises them.
+"""The third phase of loading a scenario: ``check`` finds errors, and ``accept`` raises them.
 
-Earlier stages have read the file, expanded its shorthands and data files, and converted it to
+Earlier phases have read the file, expanded its shorthands and data files, and converted it to
 structs. An error is found in that expanded form, so ``accept`` traces it back to the line or option
 that the user wrote. A *stored* scenario is the copy that a run saved in its folder; some errors
 don't apply to it.
@@ -15,18 +15,18 @@ from msgspec.structs import replace
 
 from scenarios.errors import ScenarioError, ScenarioErrors, escape_unprintable
 from scenarios.files.summary import FileSummary
+from scenarios.loading.checking.cash_guesses import cash_problems
+from scenarios.loading.checking.implied import with_implied_settings
+from scenarios.loading.checking.misleading import judge_amounts
+from scenarios.loading.checking.root_causes import with_root_cause
+from scenarios.loading.checking.small_sets import growth_problems
+from scenarios.loading.checking.subjects import subject_problems
+from scenarios.loading.converting.phase import Converted, Expanded
+from scenarios.loading.converting.written_amounts import with_written_amount
 from scenarios.loading.cross_field_rules.rules import problems
-from scenarios.loading.stage1_read.saved_by import looks_saved_by_chainsim, states_defaults
-from scenarios.loading.stage1_read.sources import Source
-from scenarios.loading.stage1_read.stage import Read, is_within
-from scenarios.loading.stage2_convert.stage import Converted, Expanded
-from scenarios.loading.stage2_convert.written_amounts import with_written_amount
-from scenarios.loading.stage3_check.cash_guesses import cash_problems
-from scenarios.loading.stage3_check.implied import with_implied_settings
-from scenarios.loading.stage3_check.misleading import judge_amounts
-from scenarios.loading.stage3_check.root_causes import with_root_cause
-from scenarios.loading.stage3_check.small_sets import growth_problems
-from scenarios.loading.stage3_check.subjects import subject_problems
+from scenarios.loading.reading.phase import Read, is_within
+from scenarios.loading.reading.saved_by import looks_saved_by_chainsim, states_defaults
+from scenarios.loading.reading.sources import Source
 from scenarios.loading.user_notation.notation import Notation
 from scenarios.loading.user_notation.scenario_toml import brief_toml
 from scenarios.plan import needed_days
@@ -37,7 +37,7 @@ from scenarios.workload.base import Context
 
 
 class Checked(msgspec.Struct, frozen=True):
-    """A scenario with the errors of all stages so far."""
+    """A scenario with the errors of all phases so far."""
 
     converted: Converted
     scenario: Scenario

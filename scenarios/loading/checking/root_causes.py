@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from scenarios.errors import ScenarioError, typo_hint
-from scenarios.loading.stage1_read.stage import is_within
+from scenarios.loading.reading.phase import is_within
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.syntax.raw import Raw, steps_with_paths
 from scenarios.syntax.shorthands import node_ids

@@ -12,7 +12,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from scenarios.derived_facts import recovery_us
-from scenarios.loading.stage1_read.by_hand import FAULT, HandChanges
+from scenarios.loading.reading.by_hand import FAULT, HandChanges
 from scenarios.plan.openings import real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.tables.metrics import METRICS

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.codes import OK
-from scenarios.loading.stage2_convert.implied_end import early_context, planned_verbs
+from scenarios.loading.converting.implied_end import early_context, planned_verbs
 from scenarios.schema import Scenario
 from scenarios.values.units import SECOND_US
 from scenarios.verbs.spec import VerbError

@@ -9,7 +9,7 @@ field, ``--set`` wins.
 and so pass a limit. The exception is the *sandbox*, the built-in scenario that runs if the user
 names none: it has nothing to miss, and gets a short load.
 
-``read`` is the result of the previous stage of loading. Its ``by_hand`` has the options from the
+``read`` is the result of the previous phase of loading. Its ``by_hand`` has the options from the
 command line and collects notes for the user; its ``overridden`` lists the fields that were set.
 """
 
@@ -21,9 +21,9 @@ from msgspec.structs import replace
 from nodes.ledger.instruments.registry import LATEST_YEAR
 from scenarios.calendar.opening_hours import total_us
 from scenarios.errors import ScenarioError, ScenarioErrors, quoted
-from scenarios.loading.stage1_read.by_hand import DURATION, RATE, SANDBOX, STAGE
-from scenarios.loading.stage1_read.stage import Read, is_within
-from scenarios.loading.stage2_convert.run_length import length_problem
+from scenarios.loading.converting.run_length import length_problem
+from scenarios.loading.reading.by_hand import DURATION, RATE, SANDBOX, STAGE
+from scenarios.loading.reading.phase import Read, is_within
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.values.units import (

@@ -1,8 +1,8 @@
-"""The last stage of loading: reports whatever a user should know about a valid scenario.
+"""The last phase of loading: reports whatever a user should know about a valid scenario.
 
 That is: notes on the command's options, a summary of each data file that was read, and the results
 of the rules in ``WARNINGS``. A *shipped* scenario is one that comes with chainsim. A ``Valid``
-holds the scenario and the results of earlier stages: ``read`` (the file and the command's
+holds the scenario and the results of earlier phases: ``read`` (the file and the command's
 overrides) and ``expanded`` (the document with its shorthands and data files expanded).
 """
 
@@ -12,33 +12,33 @@ from typing import Final
 from scenarios.derived_facts import is_long_run
 from scenarios.faults.network import Link
 from scenarios.files.summary import FileSummary, Report
+from scenarios.loading.checking.phase import Valid
+from scenarios.loading.converting import day_guess, lengthening
 from scenarios.loading.cross_field_rules.expect import limit_warnings
 from scenarios.loading.programmes.first_week import first_week_warnings
 from scenarios.loading.programmes.rollover import rollover_warnings
-from scenarios.loading.stage1_read.by_hand import Note
-from scenarios.loading.stage1_read.saved_by import (
+from scenarios.loading.reading.by_hand import Note
+from scenarios.loading.reading.saved_by import (
     COPY_HEADER,
     STEADY_KINDS,
     looks_saved_by_chainsim,
 )
-from scenarios.loading.stage2_convert import day_guess, lengthening
-from scenarios.loading.stage3_check.stage import Valid
-from scenarios.loading.stage4_warn.behaviours import behaviour_warnings
-from scenarios.loading.stage4_warn.calendar_gaps import warn_of_calendar_gaps
-from scenarios.loading.stage4_warn.closed_days import closed_day_warnings
-from scenarios.loading.stage4_warn.collateral import collateral_warnings
-from scenarios.loading.stage4_warn.idle_limits import idle_limit_warnings
-from scenarios.loading.stage4_warn.issue_rates import rate_warnings, verb_warnings
-from scenarios.loading.stage4_warn.load_limits import load_limit_warnings
-from scenarios.loading.stage4_warn.market_warnings import market_warnings
-from scenarios.loading.stage4_warn.old_rules import upgrade_warnings
-from scenarios.loading.stage4_warn.opening_holdings import (
+from scenarios.loading.warning.behaviours import behaviour_warnings
+from scenarios.loading.warning.calendar_gaps import warn_of_calendar_gaps
+from scenarios.loading.warning.closed_days import closed_day_warnings
+from scenarios.loading.warning.collateral import collateral_warnings
+from scenarios.loading.warning.idle_limits import idle_limit_warnings
+from scenarios.loading.warning.issue_rates import rate_warnings, verb_warnings
+from scenarios.loading.warning.load_limits import load_limit_warnings
+from scenarios.loading.warning.market_warnings import market_warnings
+from scenarios.loading.warning.old_rules import upgrade_warnings
+from scenarios.loading.warning.opening_holdings import (
     holding_warnings,
     unknown_country_warnings,
 )
-from scenarios.loading.stage4_warn.permissions import permission_warnings
-from scenarios.loading.stage4_warn.resent_messages import resent_message_warnings
-from scenarios.loading.stage4_warn.retuning import settings_warnings
+from scenarios.loading.warning.permissions import permission_warnings
+from scenarios.loading.warning.resent_messages import resent_message_warnings
+from scenarios.loading.warning.retuning import settings_warnings
 from scenarios.plan.context import cheap_context
 from scenarios.plan.timetable import timetable_of
 from scenarios.schema import Network, Scenario

@@ -3,8 +3,8 @@
 from contextlib import suppress
 
 from consensus.parameters import Parameters
-from scenarios.loading.stage1_read.saved_by import states_defaults
-from scenarios.loading.stage1_read.stage import Read
+from scenarios.loading.reading.phase import Read
+from scenarios.loading.reading.saved_by import states_defaults
 from scenarios.plan.retuning import TIMEOUTS, default_timeout_us
 from scenarios.syntax.raw import Raw, table_at
 from scenarios.values.units import UnitError, parse_duration

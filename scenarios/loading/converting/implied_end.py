@@ -32,7 +32,7 @@ def implied_duration_us(scenario: Scenario, added_faults: Collection[str]) -> in
     """The duration of a scenario whose fields have no errors.
 
     ``added_faults`` are the paths, such as ``faults[2]``, of the faults from the option
-    ``--fault``. They are ignored here, because a later stage lengthens any run for them, in a way
+    ``--fault``. They are ignored here, because a later phase lengthens any run for them, in a way
     that doesn't raise its uptime.
     """
     faults = [f for n, f in enumerate(scenario.faults) if f"faults[{n}]" not in added_faults]

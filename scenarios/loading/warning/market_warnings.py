@@ -4,8 +4,8 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from nodes.ledger import transactions as tx
+from scenarios.loading.checking.phase import Valid
 from scenarios.loading.cross_field_rules.planned_issues import outline
-from scenarios.loading.stage3_check.stage import Valid
 from scenarios.market.cash_accounts import paying_accounts, usual_cash_accounts
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.schema import Scenario

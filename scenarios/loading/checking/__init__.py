@@ -1,0 +1,1 @@
+"""The third phase of loading: completes a converted scenario, and applies ``cross_field_rules``."""

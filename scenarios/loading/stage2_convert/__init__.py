@@ -1,1 +1,0 @@
-"""The second stage of loading: from the document that users write to the structs of the schema."""

@@ -1,1 +1,0 @@
-"""The last stage of loading: advice on a valid scenario that may not mean what it seems to."""

@@ -1,0 +1,1 @@
+"""The last phase of loading: advice on a valid scenario that may not mean what it seems to."""
