@@ -79,7 +79,8 @@ def checked_genesis(
         if path == "first_business_day":
             errors.append(ScenarioError("calendar.start", message))
         elif path != "validators":  # reported by the rule for [[validators]]
-            errors.append(places.located(path, message + _asset_hint(genesis, path)))
+            hint = _asset_hint(genesis, path) or _contract_hint(genesis, path)
+            errors.append(places.located(path, message + hint))
     errors += places.zero_balance_problems(genesis)
     if genesis.usd_prices and not genesis.rules.market_prices:
         problem = f"a price in USD needs rules version 13; give it in {genesis.currency}"
@@ -105,6 +106,16 @@ def _asset_hint(genesis: Genesis, path: str) -> str:
     else:
         return ""
     return "" if asset in assets else unknown_asset_hint(asset, assets)
+
+
+def _contract_hint(genesis: Genesis, path: str) -> str:
+    """The remedy for the ledger's error at ``path``, if that is about an unknown contract."""
+    match = _LEDGER_PATH.fullmatch(path)
+    if not (match and match[3] == ".contract" and genesis.rules.governed_series):
+        return ""
+    name = getattr(genesis, match[1])[int(match[2])].contract
+    deployed = [contract.id for contract in genesis.contracts or ()]
+    return typo_hint(name, deployed) or f"; add [contracts.{name}] with its code"
 
 
 def _own_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
