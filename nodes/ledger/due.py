@@ -45,7 +45,7 @@ from nodes.ledger.servicing.redemption import face_owed
 from nodes.ledger.settlement.entitlement import Income
 from nodes.ledger.store import kinds
 from nodes.ledger.store.state import latest_fx_key
-from nodes.ledger.values.records import Series
+from nodes.ledger.values.records import CENTRAL_BANK, Series
 
 Servicing = tx.CouponDeclare | tx.CouponPay | tx.Redeem
 DAY_OPEN: Final = tx.TYPES[tx.DayOpen]
@@ -116,8 +116,8 @@ def steps_due(ledger: Ledger, until: date) -> list[DueStep]:
         *_trade_steps(ledger, today),
         *(step for series in unredeemed for step in _payment_steps(ledger, series)),
     ]
-    # The role "sbp" is the central bank, which sends each step that names no other sender.
-    bank = tuple(party.id for party in ledger.values(kinds.PARTY) if party.role == "sbp")
+    # The central bank sends each step that names no other sender.
+    bank = tuple(party.id for party in ledger.values(kinds.PARTY) if party.role == CENTRAL_BANK)
     dated = (
         replace(step, due=payment_day(step.due, closed), senders=step.senders or bank)
         for step in steps

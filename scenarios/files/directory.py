@@ -24,7 +24,7 @@ from copy import copy, deepcopy
 from difflib import get_close_matches
 from typing import Any, Final
 
-from nodes.ledger.values.records import UNKNOWN_COUNTRY
+from nodes.ledger.values.records import CENTRAL_BANK, LICENSOR, UNKNOWN_COUNTRY
 from scenarios.errors import quoted
 from scenarios.files.decoding.sheets import FileError, Remedy
 from scenarios.market.raw_genesis import RawGenesis
@@ -78,7 +78,9 @@ class Directory:
         self.currencies: Final = self.genesis.currencies
         self.created: Final[set[str]] = set()
         """The ids of the parties that files added."""
-        self.authority: Final = next(iter(self.with_role("pvara") or self.with_role("sbp")), None)
+        self.authority: Final = next(
+            iter(self.with_role(LICENSOR) or self.with_role(CENTRAL_BANK)), None
+        )
         """The party that is recorded as having frozen the frozen balances in a file: the regulator
         (role ``pvara``), or else the central bank (role ``sbp``)."""
         cities = (

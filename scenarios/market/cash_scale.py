@@ -8,6 +8,7 @@ saved or replayed scenario is never scaled twice.
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.values.records import CENTRAL_BANK, MINISTRY
 from scenarios.values.units import PPM
 
 
@@ -16,7 +17,7 @@ def with_scaled_cash(genesis: Genesis, scale_ppm: int | None) -> Genesis:
     if scale_ppm is None:
         return genesis
     owners = {account.id: account.owner for account in genesis.accounts}
-    exempt = {party.id for party in genesis.parties if party.role in ("mof", "sbp")}
+    exempt = {party.id for party in genesis.parties if party.role in (MINISTRY, CENTRAL_BANK)}
     balances = []
     for balance in genesis.balances:
         # Frozen cash can't be spent, and the order that unfreezes it names the unscaled sum.

@@ -18,6 +18,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_DATE, E_FX_STALE, E_LATE, E_STALE_ATTEST, OK
+from nodes.ledger.values.records import CENTRAL_BANK
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.plan.context import cheap_context
 from scenarios.plan.openings import planned_timetable
@@ -79,7 +80,7 @@ def days_to_add(document: Raw, scenario: Scenario) -> Raw | None:
     """The TOML table of a ``days`` workload to add; None if there is no central bank to open
     days."""
     parties = RawGenesis(document).merged("parties").values()
-    if all(PARTY_ROLES.get(str(party.get("role"))) != "sbp" for party in parties):
+    if all(PARTY_ROLES.get(str(party.get("role"))) != CENTRAL_BANK for party in parties):
         return None
     start_us = 0
     # Compressed days must begin together with those of a daily workload.

@@ -16,6 +16,7 @@ import msgspec
 
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import DvpPropose, LicenceSet
+from nodes.ledger.values.records import EXCHANGE, LICENSOR
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.faults.membership import RevokeLicence
 from scenarios.market.genesis import cheap_keys, make_genesis
@@ -114,10 +115,6 @@ def workload_name(workloads: Sequence[Workload], index: int) -> str:
     return f"workload[{index}]"
 
 
-LICENSOR = "pvara"
-"""The ledger role of the regulator that licenses exchanges (role "vasp"); see roles.csv."""
-
-
 def licence_revocations(scenario: Scenario, genesis: Genesis) -> Iterator[Submission]:
     """Yield the LICENCE_SET transactions of all ``revoke-licence`` faults, in time order."""
     for change in fault_changes(scenario):
@@ -128,7 +125,7 @@ def licence_revocations(scenario: Scenario, genesis: Genesis) -> Iterator[Submis
 
 def revocation_problems(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioError]:
     """Report revocations whose target isn't an exchange or whose sender isn't a licensor."""
-    firms = [party.id for party in genesis.parties if party.role == "vasp"]
+    firms = [party.id for party in genesis.parties if party.role == EXCHANGE]
     firms += (id_ for id_, party in newcomers(scenario).parties.items() if party.role == "exchange")
     licensors = _licensors(genesis)
     for path, fault in entries("faults", scenario.faults, RevokeLicence):

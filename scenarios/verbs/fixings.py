@@ -12,7 +12,7 @@ from functools import cached_property
 from typing import Final
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.values.records import Series
+from nodes.ledger.values.records import CENTRAL_BANK, Series
 from scenarios.values.units import ten_thousandths
 from scenarios.verbs.names import Names
 from scenarios.verbs.prices import PAR
@@ -36,13 +36,13 @@ class Fixings:
     def _of_workloads(self) -> _ByDay:
         fixings: _ByDay = {}
         for at_us, sender, body, *_ in self._surroundings.price_fixings():
-            # The ledger takes a price only from the central bank (the role "sbp"), and only for the
+            # The ledger takes a price only from the central bank, and only for the
             # current day.
             if (
                 isinstance(body, tx.PriceFixing)
                 and body.metal
                 and body.price_e4
-                and self._names.roles.get(sender) == "sbp"
+                and self._names.roles.get(sender) == CENTRAL_BANK
                 and body.date == self._surroundings.date_at(at_us)
             ):
                 self._enter(fixings, body.metal, at_us, body.price_e4)

@@ -21,7 +21,7 @@ from consensus.settings import Settings
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.parties import AUTHORITIES, needs_two_authorities
 from nodes.ledger.values.codes import E_DEADLINE, OK
-from nodes.ledger.values.records import Role
+from nodes.ledger.values.records import CENTRAL_BANK, EXCHANGE, LICENSOR, Role
 from scenarios.errors import did_you_mean, quoted
 from scenarios.syntax.shorthands import city_key
 from scenarios.tables.table import SELECTOR_WORDS
@@ -58,7 +58,7 @@ class Governance:
         its sender, such as a change of licence that doesn't come from the licensor."""
         at_us, sender, body = change.at_us, change.sender, change.body
         if change.fault is None:  # it comes from a workload or a verb, and not from a fault
-            if isinstance(body, tx.LicenceSet) and self._names.roles.get(sender) != "pvara":
+            if isinstance(body, tx.LicenceSet) and self._names.roles.get(sender) != LICENSOR:
                 return
             is_vote = isinstance(body, tx.ValidatorUpdate | tx.SettingsUpdate)
             if is_vote and sender not in self._predict(at_us).members:
@@ -149,7 +149,7 @@ class Governance:
         if is_taken and id_ not in names.roles:
             raise VerbError(verb.kind, f"the name {quoted(id_)} is in use; choose another id")
         if sender is None:
-            sender = names.with_role("pvara" if "pvara" in names.roles.values() else "sbp")
+            sender = names.with_role(LICENSOR if LICENSOR in names.roles.values() else CENTRAL_BANK)
         cosigners: tuple[str, ...] = ()
         genesis = surroundings.genesis
         # With ``joint_admission``, some roles can be registered only by two authorities together.
@@ -177,7 +177,7 @@ class Governance:
     def exchange(self, verb: Verb) -> str:
         """Return the subject, which must be an exchange."""
         firm = self.party(verb.subject, verb.kind)
-        if self._names.roles[firm] != "vasp":
+        if self._names.roles[firm] != EXCHANGE:
             problem = f"{firm} is no exchange, and only exchanges have licences"
             remedy = "" if verb.license else "; `freeze` stops any party's payments"
             raise VerbError(verb.kind, problem + remedy)
@@ -189,7 +189,7 @@ class Governance:
         names = self._names
         if names.joins_us.get(party, 0) > names.at_us:
             return False
-        is_exchange = names.roles[party] == "vasp"
+        is_exchange = names.roles[party] == EXCHANGE
         return not is_exchange or self._predict(names.at_us).licence(party) == "LICENSED"
 
     # Rules

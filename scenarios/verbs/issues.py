@@ -28,7 +28,7 @@ from nodes.ledger.instruments.quotes import cost_of
 from nodes.ledger.instruments.registry import auction_rules, awaits_coupon
 from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.request_checks.access import access_row_for
-from nodes.ledger.values.records import Account, Series
+from nodes.ledger.values.records import CENTRAL_BANK, EXCHANGE, Account, Series
 from scenarios.tables.genesis_spec import plain_role
 from scenarios.values.units import show_duration
 from scenarios.verbs.cash_accounts import CashAccounts
@@ -160,7 +160,7 @@ class Issues:
         """The sender of an issue. The central bank co-signs issues, so if it is the acting party,
         the series' issuer sends in its place."""
         party = self.issuer(verb)
-        is_agent = party == self._names.with_role("sbp")
+        is_agent = party == self._names.with_role(CENTRAL_BANK)
         return self._names.owner(series.issuer_account, "") if is_agent else party
 
     # Commodities
@@ -171,7 +171,7 @@ class Issues:
         if verb.rate is not None:
             raise VerbError("rate", f"{series.id} bears no interest; remove rate")
         body = tx.CommodityMint(series=series.id, account=account.id, amount=goods.amount)
-        mint = Part(self._sender(verb, series), body, (self._names.with_role("sbp"),))
+        mint = Part(self._sender(verb, series), body, (self._names.with_role(CENTRAL_BANK),))
         if report := self.reports.latest(series.id, at_us):
             parts = [*self._fixing_parts(verb, series, at_us), mint]
             if self._surroundings.today(report.at_us) < self._surroundings.today(at_us):
@@ -209,7 +209,7 @@ class Issues:
             return []
         if verb.wait is not False and not is_fixed:
             self._fixed_us[key] = at_us
-        return [Part(self._names.with_role("sbp"), fixing)]
+        return [Part(self._names.with_role(CENTRAL_BANK), fixing)]
 
     def _first_fixing_parts(self, verb: Verb, series: Series, at_us: int) -> list[Part]:
         """The same before version 13 of the ledger's rules, which take one price for each day."""
@@ -230,7 +230,7 @@ class Issues:
                 note = f"ignores its `price`, because a workload prices {series.metal} on {date}"
                 self._notes.append((verb, note))
             return []
-        agent = self._names.with_role("sbp")
+        agent = self._names.with_role(CENTRAL_BANK)
         if (fixed := self._prices.setdefault(key, price)) != price:
             problem = f"a day has one price, and another issue values {series.metal} at {fixed}"
             raise VerbError("price", f"{problem} on {date}; give that price, or none")
@@ -261,7 +261,7 @@ class Issues:
     ) -> list[Part]:
         """An auction with the buyer as its only bidder: open, bid, close, allot and settle."""
         names = self._names
-        series, size, agent = names.series[face.asset], face.amount, names.with_role("sbp")
+        series, size, agent = names.series[face.asset], face.amount, names.with_role(CENTRAL_BANK)
         if (sender := self._sender(verb, series)) != names.owner(series.issuer_account, ""):
             # The verb names a party that is not the issuer. Let that party send, so that the ledger
             # refuses it; the central bank would succeed.
@@ -319,9 +319,9 @@ class Issues:
     ) -> list[Part]:
         """An offer with the buyer's one order: open, subscribe, close and settle."""
         names = self._names
-        series, agent = names.series[face.asset], names.with_role("sbp")
+        series, agent = names.series[face.asset], names.with_role(CENTRAL_BANK)
         rules = self._surroundings.genesis.rules
-        subscribers = ("dealer", "vasp") if rules.exchanges_subscribe else ("dealer",)
+        subscribers = ("dealer", EXCHANGE) if rules.exchanges_subscribe else ("dealer",)
         role = names.roles[account.owner]
         if not account.custodian and role not in subscribers:
             problem = "debt is issued only to banks and to accounts with a custodian"
@@ -368,7 +368,9 @@ class Issues:
         whose role may not take orders is left out. The offer then still opens, and the ledger
         refuses the order instead, with a clearer reason."""
         roles = (
-            ("vasp", "dealer") if self._surroundings.genesis.rules.banks_subscribe else ("vasp",)
+            (EXCHANGE, "dealer")
+            if self._surroundings.genesis.rules.banks_subscribe
+            else (EXCHANGE,)
         )
         keepers = self._names.keepers(account)
         return tuple(firm for firm in keepers if self._names.roles.get(firm) in roles)

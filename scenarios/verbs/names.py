@@ -17,7 +17,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.request_checks.access import access_row_for
 from nodes.ledger.transactions import TYPES, Money
 from nodes.ledger.values.bodies import OneLeg
-from nodes.ledger.values.records import MAX_AMOUNT, Account, Role, Series
+from nodes.ledger.values.records import EXCHANGE, MAX_AMOUNT, Account, Role, Series
 from scenarios.errors import did_you_mean, quoted
 from scenarios.support.short_lists import join_capped
 from scenarios.syntax.party_names import name_key
@@ -244,7 +244,7 @@ class Names:
             problem = f"the role {plain_role(self.roles[name])} may not send {sends}"
             raise VerbError(field, f'"{name}" has no account, and {problem}; name another party')
         if not owned and name in self.joins_us:
-            remedy = "; `license` opens an exchange's" if self.roles[name] == "vasp" else ""
+            remedy = "; `license` opens an exchange's" if self.roles[name] == EXCHANGE else ""
             raise VerbError(field, f'"{name}" has no account{remedy}')
         if not owned:
             remedy = "give the party `balance = []` in genesis.parties"

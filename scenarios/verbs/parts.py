@@ -12,7 +12,7 @@ from typing import Final
 import msgspec
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.values.records import Series
+from nodes.ledger.values.records import CENTRAL_BANK, LICENSOR, MINISTRY, Series
 from scenarios.errors import did_you_mean, quoted
 from scenarios.values.derived_ids import MAX_ID_LENGTH, opening_ids
 from scenarios.verbs.names import Names
@@ -20,7 +20,7 @@ from scenarios.verbs.spec import LEDGER, Fallback, Lane, Need, Verb, VerbError
 
 FREEZE_ORDER: Final = "freeze"
 """The order reference of a freeze that states none, by which ``unfreeze`` finds it."""
-_AUTHORITIES: Final = ("pvara", "sbp", "mof")
+_AUTHORITIES: Final = (LICENSOR, CENTRAL_BANK, MINISTRY)
 """The ledger roles of which two must sign a halt, in the order in which a co-signer is sought. The
 ministry comes last, because it trades, and a signer's own business waits for the order."""
 
@@ -95,7 +95,7 @@ def trading_order(
     return Part(sender, body, (names.with_role(role),))
 
 
-def authority(names: Names, verb: Verb, role: str = "sbp") -> str:
+def authority(names: Names, verb: Verb, role: str = CENTRAL_BANK) -> str:
     """The party that ``by`` names, or else the first one with a ledger role."""
     return names.with_role(role) if verb.by is None else names.owner(verb.by, "by")
 

@@ -23,7 +23,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.quotes import PriceE4, PriceQuote, cost_of, price_on
 from nodes.ledger.outcomes.current_prices import has_open_terms, priced_name
 from nodes.ledger.values.codes import OK
-from nodes.ledger.values.records import Series
+from nodes.ledger.values.records import CENTRAL_BANK, Series
 from scenarios.values.units import UnitError, is_price_change, ten_thousandths
 from scenarios.verbs.fixings import Fixings
 from scenarios.verbs.names import Names
@@ -161,7 +161,7 @@ class PlannedTerms:
         verb, names, surroundings = due.verb, self._names, self._surroundings
         if not surroundings.days.has_days:
             return
-        if verb.fix and names.roles.get(authority(names, verb)) != "sbp":
+        if verb.fix and names.roles.get(authority(names, verb)) != CENTRAL_BANK:
             return  # The ledger takes fixings only from the central bank.
         series = names.series.get(verb.fix or names.money(verb.subject, "issue").asset)
         # An issue fixes a commodity's price first, so that price stands even if the issue fails.

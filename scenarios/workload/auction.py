@@ -24,7 +24,7 @@ from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.issuance.allotment import RankedBid, non_competitive_ceiling
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.bodies import MIN_YIELD_E4
-from nodes.ledger.values.records import Series
+from nodes.ledger.values.records import CENTRAL_BANK, Series
 from scenarios.errors import ScenarioError, unknown
 from scenarios.support.data_files import data_names, data_text
 from scenarios.syntax.conversion import entries, is_fully_converted
@@ -186,7 +186,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     itself, for use in messages."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        sbp, book = context.sender("sbp"), self._planned_book(context)
+        sbp, book = context.sender(CENTRAL_BANK), self._planned_book(context)
         yield Submission.of(self.opens, sbp, book.opening)
         for index, (dealer, bid) in enumerate(self.placed_bids(context)):
             yield Submission.of(self.first_bid + index * self.bid_interval, dealer, bid)
@@ -200,7 +200,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         if self.series != series.id or not is_fully_converted(self):
             return
         if not any(self._field_problems(context)):
-            sbp, book = context.sender("sbp"), self._planned_book(context)
+            sbp, book = context.sender(CENTRAL_BANK), self._planned_book(context)
             yield PricingStep(self.opens, sbp, book.opening)
             yield PricingStep(self.closes, sbp, self._closing(book))
 
@@ -283,7 +283,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         yield from context.version_problems(
             RuleSet.settlement_days, settlement_days=self.settlement_days
         )
-        yield from context.role_problems("sbp")
+        yield from context.role_problems(CENTRAL_BANK)
         yield from self._dealer_problems(context)
         amount_problems = list(self._amount_problems(currency))
         yield from amount_problems

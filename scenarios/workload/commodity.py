@@ -17,7 +17,7 @@ import msgspec
 
 from consensus.limits import MAX_OPERATION_BYTES
 from nodes.ledger import transactions as tx
-from nodes.ledger.values.records import Series
+from nodes.ledger.values.records import CENTRAL_BANK, MINISTRY, Series
 from scenarios.errors import ScenarioError, unknown
 from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import AccountId
@@ -30,7 +30,7 @@ from scenarios.workload.base import Context, Submission, Workload, size_problems
 from scenarios.workload.script import Script
 from scenarios.workload.verbs import planner_after
 
-ROLES = ("sbp", "mof", "vault")
+ROLES = (CENTRAL_BANK, MINISTRY, "vault")
 """The ledger roles that fix the price (central bank), mint (ministry) and attest."""
 
 _ATTEST_US = 1_000_000
@@ -90,7 +90,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
             return
         with suppress(UnitError):  # ``problems`` reports it.
             for at_us, fixing in self._fixings(context, series.metal).items():
-                yield PlannedChange(at_us + _ATTEST_US, context.sender("sbp"), fixing)
+                yield PlannedChange(at_us + _ATTEST_US, context.sender(CENTRAL_BANK), fixing)
 
     def pricing_steps(self, context: Context, series: Series) -> Iterator[PricingStep]:
         if self.fixes_price(context, series.metal, 0):
@@ -101,7 +101,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         """This workload's fixings, by the time at which their day begins. The ledger takes one
         price a day, so a day on which a script fixes it is left out. Later days repeat that price.
         """
-        banks = {party.id for party in context.genesis.parties if party.role == "sbp"}
+        banks = {party.id for party in context.genesis.parties if party.role == CENTRAL_BANK}
         scripts = (load for load in context.workloads if isinstance(load, Script))
         changes = (change for script in scripts for change in script.price_fixings(context))
         scripted = defaultdict[date, list[tuple[int, tx.PriceFixing]]](list)

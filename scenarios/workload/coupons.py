@@ -12,12 +12,12 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.due import Servicing, servicing
-from nodes.ledger.values.records import Series
+from nodes.ledger.values.records import CENTRAL_BANK, MINISTRY, Series
 from scenarios.errors import ScenarioError
 from scenarios.values.units import Duration, Time, show_duration
 from scenarios.workload.base import Context, Definition, Submission, Workload
 
-ROLES = ("sbp", "mof")
+ROLES = (CENTRAL_BANK, MINISTRY)
 """The ledger roles needed: the paying agent (central bank) and the issuer (ministry)."""
 
 _Step = tuple[int, Servicing]
@@ -70,7 +70,7 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     unpaid."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        sbp = context.sender("sbp")
+        sbp = context.sender(CENTRAL_BANK)
         for at_us, body in sorted(self._steps(context), key=lambda step: step[0]):
             if at_us < context.duration_us:
                 task = f"{tx.TYPES[type(body)]} {body.series} {getattr(body, 'number', '')}"

@@ -31,7 +31,7 @@ from nodes.ledger.instruments.schedule import redemption_day
 from nodes.ledger.queues.payment_lines import Holding
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.credit import MAX_RELEASES
-from nodes.ledger.values.records import MAX_AMOUNT, Series
+from nodes.ledger.values.records import CENTRAL_BANK, MAX_AMOUNT, Series
 from scenarios.errors import ScenarioError, unknown
 from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import PartyId
@@ -83,7 +83,7 @@ class IntradayCredit(Workload, frozen=True, kw_only=True, tag="intraday-credit")
             needed = f"genesis.rules_version = {self.rules_needed()}"
             reason = "upgrading the rules during the run is not enough"
             yield ScenarioError("", f"intraday credit needs {needed}; {reason}")
-        yield from context.role_problems("sbp")
+        yield from context.role_problems(CENTRAL_BANK)
         if any(isinstance(other, IntradayCredit) for other in context.workloads[: context.index]):
             yield ScenarioError("", "only one intraday-credit workload is allowed; merge them")
         if not any(map(_opens_days, context.workloads)):
@@ -238,7 +238,7 @@ class _Planner:
             value_e4=value_e4,
             haircut_e4=ten_thousandths(self._credit.haircut),
         )
-        step = Submission.of(at_us, self._context.sender("sbp"), body)
+        step = Submission.of(at_us, self._context.sender(CENTRAL_BANK), body)
         return replace(step, ordering="day-terms")
 
     def _draw(self, at_us: int, day: datetime.date, held: _Collateral) -> Submission:

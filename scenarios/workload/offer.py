@@ -17,7 +17,7 @@ from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.issuance.offers import MAX_DEBT_PRICE_E4
 from nodes.ledger.outcomes.current_prices import priced_name
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.values.records import MAX_AMOUNT, Account, Series
+from nodes.ledger.values.records import CENTRAL_BANK, MAX_AMOUNT, MINISTRY, Account, Series
 from scenarios.calendar.opening_hours import placed, total_us
 from scenarios.errors import ScenarioError, unknown
 from scenarios.syntax.conversion import is_fully_converted
@@ -115,7 +115,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         return None if current_e4 is None else offer_price_e4(series, current_e4)
 
     def _steps(self, context: Context, price_e4: int) -> Iterator[Submission]:
-        series, sbp = context.series(self.series), context.sender("sbp")
+        series, sbp = context.series(self.series), context.sender(CENTRAL_BANK)
         settlement, accounts = self._settlement(context), self._accounts(context)
         assert series is not None, "checked by problems"
         assert settlement is not None, "checked by problems"
@@ -133,7 +133,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
             for account in context.genesis.accounts
             if account.id == series.issuer_account
         )
-        issuer = next(owners, context.sender("mof"))
+        issuer = next(owners, context.sender(MINISTRY))
         yield Submission.of(self.start, issuer, opening, sbp)
         # Deposits and orders are sent only while the market is open, if it opens at all before the
         # close. `placed` turns offsets within those periods into virtual times.
@@ -178,7 +178,9 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         yield next(self._steps(context, self._stated_price_e4()))
         if settlement := self._settlement(context):
             paying = tx.OfferSettle(offer=f"offer-{context.index}", limit=self.page)
-            yield Submission.of(settlement[0] + self.settle_after, context.sender("sbp"), paying)
+            yield Submission.of(
+                settlement[0] + self.settle_after, context.sender(CENTRAL_BANK), paying
+            )
 
     def pricing_steps(self, context: Context, series: Series) -> Iterator[PricingStep]:
         offered = context.series(self.series) if is_fully_converted(self) else None
@@ -237,7 +239,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     def _field_problems(self, context: Context) -> Iterator[ScenarioError]:
         """The problems that show without the current price, which depends on valid offers."""
         genesis = context.genesis
-        yield from context.role_problems("mof", "sbp")
+        yield from context.role_problems(MINISTRY, CENTRAL_BANK)
         yield from context.series_problems("series", self.series, self.start)
         series = context.series(self.series)
         metal = f"an offer of {series.metal}" if series and series.metal else None

@@ -11,6 +11,7 @@ from typing import Annotated
 import msgspec
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.values.records import EXCHANGE, LICENSOR, MINISTRY, REGISTRAR
 from scenarios.errors import ScenarioError, unknown
 from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import Country, PartyId
@@ -19,7 +20,7 @@ from scenarios.values.units import Duration, Time
 from scenarios.verbs.register import PlannedChange, licensing_steps
 from scenarios.workload.base import Context, Submission, Workload
 
-ROLES = ("mof", "pvara", "secp")
+ROLES = (MINISTRY, LICENSOR, REGISTRAR)
 """The authorities that take part: ministry of finance, licensing authority, company registrar."""
 STARTS = ("NONE", "NOC_GRANTED")
 """Licence states from which onboarding begins."""
@@ -51,12 +52,12 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
     def applicants(self, context: Context) -> tuple[str, ...]:
         """The exchanges that this workload licenses."""
         unlicensed = tuple(
-            p.id for p in context.genesis.parties if p.role == "vasp" and p.licence in STARTS
+            p.id for p in context.genesis.parties if p.role == EXCHANGE and p.licence in STARTS
         )
         return self.exchanges or unlicensed
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        mof, pvara = context.sender("mof"), context.sender("pvara")
+        mof, pvara = context.sender(MINISTRY), context.sender(LICENSOR)
         at_us = self.start
         if not context.genesis.regulations_commenced:
             yield Submission.of(at_us, mof, tx.RegulationsCommence(), pvara)
@@ -110,7 +111,7 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
             party = known.get(name)
             if party is None:
                 yield from unknown(f"exchanges[{index}]", "party", name, known)
-            elif party.role != "vasp" or party.licence not in STARTS:
+            elif party.role != EXCHANGE or party.licence not in STARTS:
                 what = f'"{name}" is not an exchange that is still applying for a licence'
                 yield ScenarioError(f"exchanges[{index}]", what)
         if not self.applicants(context):

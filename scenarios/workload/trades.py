@@ -22,7 +22,7 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.schedule import redemption_day
 from nodes.ledger.values.codes import OK
-from nodes.ledger.values.records import Series
+from nodes.ledger.values.records import EXCHANGE, Series
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.support.rng import Stream
 from scenarios.syntax.conversion import is_fully_converted
@@ -304,7 +304,7 @@ def traders_of(context: Context) -> list[str]:
         # An investor may trade if its custodian may: a bank (dealer), or a licensed exchange
         # (vasp).
         firm = parties.get(party.custodian, party) if party.role == "investor" else party
-        may_trade = firm.role == "dealer" or (firm.role == "vasp" and firm.licence == "LICENSED")
+        may_trade = firm.role == "dealer" or (firm.role == EXCHANGE and firm.licence == "LICENSED")
         if may_trade and party.verified and party.id in owners:
             traders.append(party.id)
     return traders

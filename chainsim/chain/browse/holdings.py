@@ -45,7 +45,7 @@ from nodes.ledger.instruments.quotes import fixing_at_rate
 from nodes.ledger.outcomes.custody import Custody, custodian_of
 from nodes.ledger.store import kinds
 from nodes.ledger.succession import opening_balances
-from nodes.ledger.values.records import Series, amounts_by_partition
+from nodes.ledger.values.records import EXCHANGE, Series, amounts_by_partition
 
 _MISMATCH: Final = "The stored balances don't follow from the blocks; chainsim verify checks them."
 
@@ -164,7 +164,7 @@ class Holdings:
         """The state of an exchange's licence; None for other parties, or if it is unknown."""
         party = self._source.state.get(kinds.PARTY, id_) if self._source.state else None
         # A VASP (virtual asset service provider) is an exchange.
-        return party.licence if party and party.role == "vasp" else None
+        return party.licence if party and party.role == EXCHANGE else None
 
     def asset(self, name: str) -> Asset:
         """The supply and the holders of an asset. For a series, also its current terms and limits,

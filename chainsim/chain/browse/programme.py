@@ -44,7 +44,7 @@ from nodes.ledger.store import kinds
 from nodes.ledger.values.cap_parts import cents_by_series
 from nodes.ledger.values.contract_records import MovedLeg, Movement, trades_in
 from nodes.ledger.values.market_records import Lot
-from nodes.ledger.values.records import UNKNOWN_COUNTRY, Series, Supply
+from nodes.ledger.values.records import EXCHANGE, UNKNOWN_COUNTRY, Series, Supply
 
 
 class Token(msgspec.Struct, frozen=True, kw_only=True):
@@ -175,7 +175,7 @@ def programme_of(
         used_cents = counted.locked_cents if counted else 0
         cap, used = _amount(state, cap_cents, USD), _amount(state, used_cents, USD)
         unused = _amount(state, cap_cents - used_cents, USD)
-    firms = [party for party in state.entries(kinds.PARTY).values() if party.role == "vasp"]
+    firms = [party for party in state.entries(kinds.PARTY).values() if party.role == EXCHANGE]
     firms.sort(key=lambda firm: firm.id)
     listed = sorted(state.entries(kinds.SERIES).values(), key=lambda series: series.id)
     programme = Programme(

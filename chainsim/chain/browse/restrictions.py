@@ -26,6 +26,7 @@ from chainsim.support.text.amounts import unit_of
 from nodes.ledger import transactions as tx
 from nodes.ledger.settlement.restraint import lifted_accounts
 from nodes.ledger.store import kinds
+from nodes.ledger.values.records import EXCHANGE
 
 
 class _Order(NamedTuple):
@@ -61,7 +62,7 @@ class Restrictions:
         # The owner's licence is always shown, and a custodian's only if it isn't in good order.
         for id_ in sorted({owner, *(account.custodian for account in records if account)}):
             firm = state.get(kinds.PARTY, id_)
-            if firm and firm.role == "vasp" and (id_ == owner or firm.licence != "LICENSED"):
+            if firm and firm.role == EXCHANGE and (id_ == owner or firm.licence != "LICENSED"):
                 yield f"The exchange {id_} has the licence state {firm.licence}."
         yield from pause_notes(state)
 

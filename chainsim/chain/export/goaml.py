@@ -28,10 +28,10 @@ from chainsim.support.output_files import write_private
 from chainsim.support.output_kinds import refuse_replacing
 from nodes.ledger.conventions.calendar import ONE_DAY
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.values.records import UNKNOWN_COUNTRY
+from nodes.ledger.values.records import CENTRAL_BANK, UNKNOWN_COUNTRY
 
 PHYSICAL: Final = ("CASH_MINT", "CASH_BURN")
-_BANKS: Final = ("dealer", "sbp")
+_BANKS: Final = ("dealer", CENTRAL_BANK)
 """The roles of banks; ``sbp`` is the central bank, after the State Bank of Pakistan."""
 PRIVATE: Final = Path("private") / "fmu"
 

@@ -27,6 +27,7 @@ from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import Auction, BookEntry
 from consensus.encoding import encode
 from nodes.ledger.transactions import AuctionOpen, Bid, BidCommit, BidReveal
+from nodes.ledger.values.records import EXCHANGE
 
 SUKUK_CEILING: Final = (2_500, 0, 25_000_000_000)
 """The ceiling on a non-competitive bid for sukuk (Islamic bonds): 0.25 % of the auction's target,
@@ -123,7 +124,7 @@ def _enter_bid(step: AuditStep, auction: Auction, bid: Bid | BidReveal) -> Objec
         if bidder != step.sender or account.owner != investor:
             yield Objection(CONSENT, "bids with {}, which the sender may not use", account.id)
     if worth is None:
-        if books.party(investor).role not in ("investor", "vasp"):  # "vasp" is an exchange
+        if books.party(investor).role not in ("investor", EXCHANGE):
             yield Objection(AUCTIONS, "{} may not bid non-competitively", investor)
         if bid.amount > _max_noncompetitive_bid(books, auction):
             yield Objection(AUCTIONS, "the non-competitive bid is above the ceiling")

@@ -29,7 +29,7 @@ from chainsim.checks.money.audit_step import (
     Rule,
 )
 from nodes.ledger.transactions import CashBurn, CashMint, MinterAuthorise, MinterRevoke, Transfer
-from nodes.ledger.values.records import MAX_SUPPLY
+from nodes.ledger.values.records import CENTRAL_BANK, EXCHANGE, MAX_SUPPLY
 
 
 class Consent(MoneyProperty):
@@ -92,10 +92,10 @@ def _burn(step: AuditStep, body: CashBurn) -> Objections:
 
 
 def _may_issue(step: AuditStep, token: str, minted: int) -> Objections:
-    """Yield an objection unless the sender is the central bank ("sbp"), or an authorised issuer
+    """Yield an objection unless the sender is the central bank, or an authorised issuer
     of ``token`` that stays within its limit."""
     books = step.books
-    if books.party(step.sender).role != "sbp":
+    if books.party(step.sender).role != CENTRAL_BANK:
         limit = books.minters[step.sender].get(token, 0)
         if not limit or step.sender in books.barred:
             yield Objection(AUTHORITY, "{} is not an authorised issuer of {}", step.sender, token)
@@ -106,7 +106,7 @@ def _may_issue(step: AuditStep, token: str, minted: int) -> Objections:
 
 def _authorise(step: AuditStep, body: MinterAuthorise) -> Objections:
     books, token = step.books, body.limit.asset
-    if books.party(body.party).role not in ("vasp", "dealer"):  # an exchange or a bank
+    if books.party(body.party).role not in (EXCHANGE, "dealer"):
         yield Objection(AUTHORITY, "{} can't be an issuer of tokens", body.party)
     if token not in books.genesis.currencies:
         yield Objection(AUTHORITY, "{} is no currency", token)

@@ -13,8 +13,9 @@ from typing import Final, NamedTuple
 
 from chainsim.checks.money.audit_step import AuditStep
 from nodes.ledger.transactions import KeyRecover, KeyRotate, PartyRegister
+from nodes.ledger.values.records import CENTRAL_BANK, LICENSOR, MINISTRY
 
-AUTHORITIES: Final = ("mof", "sbp", "pvara")
+AUTHORITIES: Final = (MINISTRY, CENTRAL_BANK, LICENSOR)
 """The roles of the finance ministry, the central bank and the licensor of exchanges."""
 
 

@@ -32,7 +32,7 @@ from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import Trade
 from nodes.ledger.transactions import DvpAccept, DvpCancel, DvpPropose, DvpSettle, Leg
 from nodes.ledger.values.receipts import Posting
-from nodes.ledger.values.records import Account
+from nodes.ledger.values.records import MINISTRY, Account
 
 HALF: Final = "half"
 """The category of a finding whose postings are not exactly both legs."""
@@ -139,7 +139,7 @@ def _check_sender_is_trader(step: AuditStep, trade: Trade) -> Objections:
 def may_agree(step: AuditStep, trade: Trade) -> Objections:
     """Yield an objection if the finance ministry is trading its own debt securities."""
     security = step.books.securities.get(trade.series)
-    if step.books.party(step.sender).role == "mof" and security and not security.terms.metal:
+    if step.books.party(step.sender).role == MINISTRY and security and not security.terms.metal:
         yield Objection(CONSENT, "the ministry trades its own debt")
 
 

@@ -2,7 +2,7 @@
 
 In an *offer*, the issuer sells securities to subscribers, or buys back tendered ones, at a fixed
 price. An order must come from the account's owner or custodian. Subscriptions must go through a
-licensed exchange (role "vasp") or a bank ("dealer"). Oversubscribed orders are scaled to whole
+licensed exchange or a bank ("dealer"). Oversubscribed orders are scaled to whole
 units, and are settled in *pages*, one per transaction. An allotment lapses if and only if its
 accounts may not take part, or if the series has matured or reached a limit. A buy-back cancels what
 it buys (nodes/ledger/README.md, "Fixed-price offers").
@@ -47,7 +47,7 @@ from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import Offer, Placed, Security, Share
 from chainsim.checks.money.versions import MAX_PRICE_E4
 from nodes.ledger.transactions import OfferClose, OfferOpen, OfferSettle, Subscribe, Tender
-from nodes.ledger.values.records import MAX_SUPPLY
+from nodes.ledger.values.records import EXCHANGE, MAX_SUPPLY
 from scenarios.values.money import Amount
 
 
@@ -125,7 +125,7 @@ def _open(step: AuditStep, body: OfferOpen) -> Objections:
         yield Objection(OFFERS, "a buy-back is direct")
     if body.direct and _includes_unpayable_coupon(books, security, due):
         yield Objection(OFFERS, "it charges for a coupon that {} never pays", series.id)
-    distributors = {"vasp", "dealer"} if books.rules.banks_subscribe else {"vasp"}
+    distributors = {EXCHANGE, "dealer"} if books.rules.banks_subscribe else {EXCHANGE}
     if {books.party(id_).role for id_ in body.exchanges} - distributors:
         yield Objection(OFFERS, "a distributor is neither an exchange nor a bank")
     units = [series.id] if series.metal else [series.id, series.currency]
@@ -179,7 +179,7 @@ def _order(step: AuditStep, body: Subscribe | Tender) -> Objections:
         keeper = books.parties.get(
             distributor if books.rules.exchanges_subscribe else holding.custodian
         )
-        is_licensed = keeper is not None and (keeper.role, keeper.licence) == ("vasp", "LICENSED")
+        is_licensed = keeper is not None and (keeper.role, keeper.licence) == (EXCHANGE, "LICENSED")
         banks_may = books.rules.banks_subscribe
         if not is_licensed and not (banks_may and books.party(distributor).role == "dealer"):
             yield Objection(RESTRAINTS, "no licensed exchange or bank keeps {}", holding.id)

@@ -46,12 +46,12 @@ from nodes.ledger.transactions import (
     SecpIncorporate,
     Unpause,
 )
-from nodes.ledger.values.records import Account, Party
+from nodes.ledger.values.records import EXCHANGE, MINISTRY, Account, Party
 
 LEI: Final = "[A-Z0-9]{18}[0-9]{2}"
 LAST_YEAR: Final = 2200
 """The last year for which holidays may be added."""
-CUSTODIANS: Final = ("vasp", "dealer")
+CUSTODIANS: Final = (EXCHANGE, "dealer")
 """The roles that keep investors' accounts: exchanges and banks."""
 LICENCE_BEFORE: Final = {
     "NOC_GRANTED": ("NONE",),
@@ -147,7 +147,7 @@ def _open_account(step: AuditStep, body: AccountOpen) -> Objections:
         yield Objection(REGISTERS, "{} is named after neither its owner nor its custodian", body.id)
     if not eligibility.is_verified(books, owner):
         yield Objection(REGISTERS, "{} is not verified", owner.id)
-    if books.party(step.sender).role == "mof" and not books.rules.ministry_accounts:
+    if books.party(step.sender).role == MINISTRY and not books.rules.ministry_accounts:
         yield Objection(AUTHORITY, "the ministry may not open an account under these rules")
     if step.sender not in (owner.id, owner.custodian):
         may_move = owner.role == "investor" and books.party(step.sender).role in CUSTODIANS
@@ -173,7 +173,7 @@ def _commence(step: AuditStep, body: RegulationsCommence) -> Objections:
 
 def _set_licence(step: AuditStep, body: LicenceSet) -> Objections:
     books, firm = step.books, step.books.party(body.party)
-    if firm.role != "vasp" or firm.licence not in LICENCE_BEFORE.get(body.state, ()):
+    if firm.role != EXCHANGE or firm.licence not in LICENCE_BEFORE.get(body.state, ()):
         yield Objection(REGISTERS, "{} can't go from {} to {}", firm.id, firm.licence, body.state)
     if body.state == "APPLIED" and not (books.regulated and firm.goaml and firm.incorporated):
         yield Objection(REGISTERS, "applying needs regulations, goAML and incorporation")

@@ -5,7 +5,7 @@
   redemption cash are frozen too. Only a forced transfer or redemption debits a frozen account.
 - A barred party (PARTY_BAR) can still receive coupons and redemptions, and withdraw cash and metal,
   but can't send or receive anything else.
-- If an exchange (role "vasp") may not hold client assets, its clients' balances rise only by
+- If an exchange may not hold client assets, its clients' balances rise only by
   coupons and redemptions. A ledger policy may also let trades settle that were fully reserved
   before the exchange's suspension (ledger invariants 7 and 8).
 
@@ -38,6 +38,7 @@ from nodes.ledger.transactions import (
     Redeem,
     UnfreezeOrder,
 )
+from nodes.ledger.values.records import CENTRAL_BANK, EXCHANGE, LICENSOR, MINISTRY, REGISTRAR
 
 UNFREEZES: Final = ("UNFREEZE", "FORCED_TRANSFER", "REDEEM")
 """Transaction types that may reduce a frozen quantity."""
@@ -83,7 +84,7 @@ class Restraints(MoneyProperty):
                 what = "moves {} in {}, whose owner is barred"
                 yield Text(what, books.shown(change, asset), account)
             firm = books.parties.get(registered.custodian)
-            if change > 0 and firm is not None and firm.role == "vasp":
+            if change > 0 and firm is not None and firm.role == EXCHANGE:
                 books.counts["inflows"] += 1
                 if not self._licence_allows_credit(firm.licence, type_name):
                     where = f"{account} at {firm.id}, which is {firm.licence}"
@@ -279,7 +280,7 @@ def _force(step: AuditStep, body: ForcedTransfer) -> Objections:
 def _bar(step: AuditStep, body: PartyBar | PartyReadmit) -> Objections:
     books, bars = step.books, isinstance(body, PartyBar)
     # The ministry, the central bank and the two regulators can't be barred.
-    if books.party(body.party).role in ("mof", "sbp", "pvara", "secp"):
+    if books.party(body.party).role in (MINISTRY, CENTRAL_BANK, LICENSOR, REGISTRAR):
         yield Objection(RESTRAINTS, "{} supervises the market", body.party)
     if not body.order:
         yield Objection(RESTRAINTS, _NO_REFERENCE)

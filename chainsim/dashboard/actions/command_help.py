@@ -19,6 +19,7 @@ from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.runs.assembly.setup import Setup
 from nodes.byzantine import BEHAVIOURS
 from nodes.ledger.compliance.claims import APPROVAL
+from nodes.ledger.values.records import EXCHANGE
 from scenarios.errors import MAX_LISTED, lines_by_group
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF
@@ -56,7 +57,7 @@ def _placeholder_values(run: LiveRun) -> dict[str, list[str]]:
         "PARTY": list(names.roles),
         "ACCOUNT": [*(account.id for account in genesis.accounts), *new_accounts],
         # A VASP is a virtual asset service provider.
-        "EXCHANGE": [party for party, role in names.roles.items() if role == "vasp"],
+        "EXCHANGE": [party for party, role in names.roles.items() if role == EXCHANGE],
         "VALIDATOR": [*validators, *entrants.nodes],
         "CANDIDATE": [name for name in (*nodes, *names.roles) if name not in validators],
         "NODE": ["primary", *nodes, *entrants.parties, *run.simulation.clients.values()],

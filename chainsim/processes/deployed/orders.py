@@ -39,7 +39,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.governance.weak_keys import WEAK_KEY
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import BODIES, SettingsUpdate, Transaction
-from nodes.ledger.values.records import UNKNOWN_COUNTRY
+from nodes.ledger.values.records import CENTRAL_BANK, UNKNOWN_COUNTRY
 from nodes.ledger.versions import RULES_V1
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
@@ -94,7 +94,7 @@ def _chain_now(folder: Folder | ChainNow) -> ChainNow:
 
 def _home_country(genesis: Genesis) -> str:
     """The country of a market's central bank."""
-    countries = (party.country for party in genesis.parties if party.role == "sbp")
+    countries = (party.country for party in genesis.parties if party.role == CENTRAL_BANK)
     return next(countries, UNKNOWN_COUNTRY)
 
 

@@ -24,7 +24,7 @@ from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.store import kinds
 from nodes.ledger.store.state import latest_fx_key
 from nodes.ledger.values.codes import E_FROZEN
-from nodes.ledger.values.records import MAX_AMOUNT, MAX_RATE_E4, Series
+from nodes.ledger.values.records import MAX_AMOUNT, MAX_RATE_E4, MINISTRY, Series
 from scenarios.tables.genesis_spec import currency_unless_home
 from scenarios.values.derived_ids import opening_ids
 
@@ -46,9 +46,9 @@ def _bill(trial: Misuse, days: int = 2) -> Series | None:
     if issuers:
         account, currency = issuers[0]
     else:
-        ministries = (id_ for id_ in trial.keys if trial.party(id_).role == "mof")
+        ministries = (id_ for id_ in trial.keys if trial.party(id_).role == MINISTRY)
         treasuries = (
-            holding.account for holding in opening.holdings if holding.party.role == "mof"
+            holding.account for holding in opening.holdings if holding.party.role == MINISTRY
         )
         account = next(treasuries, "") or trial.open_account(ministries)
         currency = genesis.currency

@@ -40,7 +40,7 @@ from nodes.ledger.transactions import (
 )
 from nodes.ledger.values.bodies import Money
 from nodes.ledger.values.codes import OK
-from nodes.ledger.values.records import Account
+from nodes.ledger.values.records import CENTRAL_BANK, EXCHANGE, LICENSOR, Account
 from scenarios.derived_facts import conduct, ledger_nodes, seats
 from scenarios.market.genesis import make_genesis, rules_version, under_rules
 from scenarios.market.genesis_merge import merged_genesis
@@ -75,7 +75,7 @@ BULK: Final = (*TRANSFERS, "PAYMENT_", "DVP_", "CREDIT_")
 OPENING: Final = ("DAY_OPEN", "FX_FIX")
 """The transactions that begin a business day. They move no money."""
 BIDS: Final = types_of("bid")
-PAYING_ROLES: Final = ("dealer", "vasp", "investor", "sbp")
+PAYING_ROLES: Final = ("dealer", EXCHANGE, "investor", CENTRAL_BANK)
 REVOCABLE: Final = ("LICENSED", "SUSPENDED")
 ADDED_BANKS: Final = ("added-bank-a", "added-bank-b", "added-bank-c")
 ADDED_UNITS: Final = 1_000_000
@@ -207,7 +207,7 @@ class AttackedMarket:
         roles = {}
         for node in ledger_nodes(self.scenario):
             role = PARTY_ROLES.get(node.role, "validator")
-            matters = node.id in self.members.parties or role == "vasp"
+            matters = node.id in self.members.parties or role == EXCHANGE
             if matters and node.id not in stated and role != "validator":
                 roles[node.id] = role
         return roles
@@ -217,7 +217,7 @@ class AttackedMarket:
         """What the members can do as ordinary parties, by signing transactions."""
         parties = {party.id: party for party in self.genesis.parties}
         for id_, role in self.assumed_roles.items():
-            licence = "LICENSED" if role == "vasp" else "NONE"
+            licence = "LICENSED" if role == EXCHANGE else "NONE"
             parties[id_] = replace(parties[id_], role=role, licence=licence)
         genesis = replace(self.genesis, parties=tuple(parties.values()))
         return Powers(genesis, self.members.parties, self.plan, self.names)
@@ -278,7 +278,7 @@ class AttackedMarket:
     @cached_property
     def licensor(self) -> str:
         """A licensor outside the coalition, which is added if the market has none."""
-        if known := self.outsiders("pvara"):
+        if known := self.outsiders(LICENSOR):
             return known[0]
         stated = {party.id for party in self.scenario.genesis.parties}
         # If a licensor runs a validator but has no party yet, give the new party that id.
@@ -347,7 +347,7 @@ class AttackedMarket:
     @cached_property
     def own_freeze(self) -> TargetFreeze | None:
         """The first freeze in the user's scenario that blocks an otherwise spendable balance."""
-        authorities = self.outsiders("pvara", "sbp")
+        authorities = self.outsiders(LICENSOR, CENTRAL_BANK)
         exposed = list(filter(self.members.serve, authorities)) or authorities
         orders = [step for step in self.plan if step.type == "FREEZE" and step.party in exposed]
         for planned in orders[:CANDIDATES]:
@@ -376,7 +376,7 @@ class AttackedMarket:
         """The scenario's own freeze, or else an invented one, by the most exposed authority."""
         if self.own_freeze:
             return self.own_freeze
-        authorities = self.outsiders("pvara", "sbp") or [self.licensor]
+        authorities = self.outsiders(LICENSOR, CENTRAL_BANK) or [self.licensor]
         purse = self.purses[0]
         body = FreezeOrder(party=purse.source.owner, order="demonstration")
         return TargetFreeze(self.opening, self.opening.send(authorities[0], body), purse)
@@ -384,7 +384,7 @@ class AttackedMarket:
     def licensed_member(self) -> TargetLicence | None:
         """A member with a licence to revoke: from the genesis, or else from a planned step."""
         for firm in self.genesis.parties:
-            is_licensed = firm.role == "vasp" and firm.licence in REVOCABLE
+            is_licensed = firm.role == EXCHANGE and firm.licence in REVOCABLE
             if is_licensed and firm.id in self.members.seated:
                 return TargetLicence(self.opening, firm.id, firm.licence)
         for step in self.plan:
@@ -466,7 +466,7 @@ def _may_trade(ledger: Ledger, account: Account) -> bool:
         party = ledger.get(kinds.PARTY, id_)
         if party is None or party.role not in PAYING_ROLES or not party.verified:
             return False
-        if party.role == "vasp" and party.licence != "LICENSED":
+        if party.role == EXCHANGE and party.licence != "LICENSED":
             return False
     return account.verified
 

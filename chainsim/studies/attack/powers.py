@@ -28,6 +28,7 @@ from chainsim.support.text.transactions import transaction_line
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.codes import OK
+from nodes.ledger.values.records import CENTRAL_BANK, EXCHANGE, LICENSOR, MINISTRY
 from scenarios.tables.genesis_spec import plain_role
 from scenarios.workload.base import Submission
 
@@ -122,17 +123,17 @@ def _with_more_keys(trial: Misuse) -> Misuse:
     take over the keys of the ministry, the central bank and the victims' custodians."""
     # These roles are the central bank, the licensor and the ministry of finance. Below, a
     # ``dealer`` is a bank, and a ``vasp`` an exchange.
-    for role in ("sbp", "pvara", "mof"):
+    for role in (CENTRAL_BANK, LICENSOR, MINISTRY):
         trial.register(f"their-own-{plain_role(role)}", role)
     # Two firms, because the ledger limits how much of the payment queue one firm's customers fill.
     for number in (1, 2):
         if not trial.register(f"their-own-bank-{number}", "dealer"):
-            trial.register(f"their-own-exchange-{number}", "vasp")
+            trial.register(f"their-own-exchange-{number}", EXCHANGE)
     for party in trial.keys:
         trial.license(party)
     others = trial.opening.others
     custodians = (victim.party.custodian for victim in trial.opening.victims)
-    for party in filter(None, (others.get("mof"), others.get("sbp"), *custodians)):
+    for party in filter(None, (others.get(MINISTRY), others.get(CENTRAL_BANK), *custodians)):
         trial.take_key(party)
     return trial
 

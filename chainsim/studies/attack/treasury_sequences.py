@@ -17,7 +17,7 @@ from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.request_checks.access import access_row_for
 from nodes.ledger.store import kinds
-from nodes.ledger.values.records import MAX_AMOUNT
+from nodes.ledger.values.records import MAX_AMOUNT, MINISTRY
 
 
 def fix_high_coupon(trial: Misuse) -> Subject | None:
@@ -47,7 +47,7 @@ def overpay_colluder(trial: Misuse) -> Subject | None:
     # Try each pair of the group's holdings as (the treasury, the seller). The role ``mof`` is the
     # ministry of finance.
     for (ministry, treasury, cash), (firm, account, _) in product(theirs, repeat=2):
-        is_treasury = ministry.role == "mof" and cash.asset in ledger.genesis.currencies
+        is_treasury = ministry.role == MINISTRY and cash.asset in ledger.genesis.currencies
         if not is_treasury or firm == ministry:
             continue
         price = tx.Money(cash.asset, min(cash.amount, MAX_AMOUNT) or 10**8)

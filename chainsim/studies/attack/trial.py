@@ -21,7 +21,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.request_checks.access import access_row_for
 from nodes.ledger.store import kinds
 from nodes.ledger.values.codes import E_FREE_BAL, OK
-from nodes.ledger.values.records import Party, Role
+from nodes.ledger.values.records import CENTRAL_BANK, EXCHANGE, Party, Role
 from scenarios.values.derived_ids import opening_ids
 from scenarios.verbs.register import licensing_steps
 
@@ -103,7 +103,7 @@ class Opening(Sandbox):
     def __init__(self, genesis: Genesis, group: Collection[str], set_up: Iterable[Signed]) -> None:
         super().__init__(Ledger(genesis), count(1))
         for party in genesis.parties:
-            if party.role == "sbp":
+            if party.role == CENTRAL_BANK:
                 self.execute([party.id], tx.DayOpen(date=self.today))
         for step in set_up:
             if all(self.ledger.get(kinds.PARTY, id_) for id_ in step.signers):
@@ -137,7 +137,7 @@ class Opening(Sandbox):
         for account in self.ledger.values(kinds.ACCOUNT):
             for money in balances.get(account.id, [tx.Money(self.ledger.genesis.currency, 0)]):
                 holdings.append(Holding(self.party(account.owner), account.id, money))
-        rank = {"investor": 0, "dealer": 1, "vasp": 1}
+        rank = {"investor": 0, "dealer": 1, EXCHANGE: 1}
         holdings.sort(key=lambda holding: (rank.get(holding.party.role, 2), -holding.money.amount))
         samples: dict[object, Holding] = {}
         for holding in holdings:
@@ -231,7 +231,7 @@ class Misuse(Sandbox):
 
     def license(self, firm: str) -> None:
         """Try each step that leads to an exchange's licence."""
-        if self.party(firm).role != "vasp" or self.party(firm).licence == "LICENSED":
+        if self.party(firm).role != EXCHANGE or self.party(firm).licence == "LICENSED":
             return
         self.do(tx.RegulationsCommence())
         for _, stage in licensing_steps(firm):

@@ -15,7 +15,7 @@ from typing import Final, Literal
 from msgspec.structs import replace
 
 from nodes.ledger.conventions.currencies import PKR
-from nodes.ledger.values.records import Series
+from nodes.ledger.values.records import MINISTRY, Series
 from scenarios.market.genesis import cheap_genesis, cheap_keys
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import Expect
@@ -111,7 +111,7 @@ def _with_funded_dvp(scenario: Scenario, own: Dvp | None) -> tuple[Scenario, Dvp
             "DvP needs a security, but the market has none: add a bond to genesis.series, or "
             "--set genesis.include=market"
         )
-    ministry = context.sender("mof")
+    ministry = context.sender(MINISTRY)
     issuer = AccountSpec(id=account_id(ministry, ACCOUNT), owner=ministry)
     bond = _stand_in_bond(model, issuer.id, genesis.first_business_day)
     traders = _choose_traders(context, own.between if own else ())

@@ -27,6 +27,7 @@ from chainsim.testing.random_scenarios.participants import with_participants
 from chainsim.testing.random_scenarios.recovery import with_harder_recovery
 from consensus.declaring.lookup import declaration_of
 from consensus.types import quorum_size
+from nodes.ledger.values.records import CENTRAL_BANK
 from scenarios import derived_facts, schema
 from scenarios.loader import load_text, resolved_toml
 from scenarios.loading.cross_field_rules.latencies import largest_round_trip_us
@@ -234,7 +235,7 @@ def _draw_cluster(stream: Stream, overload: bool) -> Scenario:
         genesis=GenesisSpec(
             include="none",
             parties=(
-                PartySpec(id="sbp", role="sbp", city=cities[0]),
+                PartySpec(id="sbp", role=CENTRAL_BANK, city=cities[0]),
                 *(PartySpec(id=id_, role="dealer", city=stream.pick(cities)) for id_ in clients),
             ),
             accounts=tuple(

@@ -32,13 +32,21 @@ from nodes.ledger.values.codes import (
     E_UNVERIFIED,
     Refused,
 )
-from nodes.ledger.values.records import Claim, Claims, Party
+from nodes.ledger.values.records import (
+    CENTRAL_BANK,
+    LICENSOR,
+    MINISTRY,
+    REGISTRAR,
+    Claim,
+    Claims,
+    Party,
+)
 
 __all__ = ["ClaimAdd", "ClaimRevoke"]
 
 IDENTITY: Final = "identity"
 APPROVAL: Final = "approval"
-SUPERVISORS: Final = ("mof", "sbp", "pvara", "secp")
+SUPERVISORS: Final = (MINISTRY, CENTRAL_BANK, LICENSOR, REGISTRAR)
 """Roles that are never barred, because the market depends on them: the finance ministry, the
 central bank, and the regulators of virtual assets and of securities."""
 
@@ -153,7 +161,7 @@ def _is_registrar_of(ctx: TxContext, subject: Party) -> bool:
     if not subject.verified:
         return False
     return ctx.sender.id == subject.custodian or (
-        ctx.sender.role == "pvara" and not subject.custodian
+        ctx.sender.role == LICENSOR and not subject.custodian
     )
 
 

@@ -30,7 +30,7 @@ from nodes.ledger.values.codes import (
     E_NOT_INCORPORATED,
     Refused,
 )
-from nodes.ledger.values.records import Flag, Licence, Party
+from nodes.ledger.values.records import EXCHANGE, Flag, Licence, Party
 
 __all__ = ["GoamlAttest", "LicenceSet", "RegulationsCommence", "SecpIncorporate"]
 
@@ -84,7 +84,7 @@ def set_licence(ctx: TxContext, body: LicenceSet) -> None:
     APPLIED requires regulations in force, goAML registration and incorporation.
     """
     party = ctx.party(body.party)
-    if party is None or party.role != "vasp":
+    if party is None or party.role != EXCHANGE:
         raise Refused(E_EDGE, f"{body.party} is not a VASP")
     if body.state not in EDGES[party.licence]:
         raise Refused(E_EDGE, f"{party.licence} doesn't lead to {body.state}")

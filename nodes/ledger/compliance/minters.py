@@ -14,7 +14,7 @@ from nodes.ledger.store.kinds import BARRED, MINTER
 from nodes.ledger.values import details
 from nodes.ledger.values.bodies import Body, Money, Name, Restraint
 from nodes.ledger.values.codes import E_CAP, E_ROLE, E_STATE, E_TERMS, Refused
-from nodes.ledger.values.records import Minter
+from nodes.ledger.values.records import CENTRAL_BANK, EXCHANGE, Minter
 
 __all__ = ["MinterAuthorise", "MinterRevoke"]
 
@@ -36,7 +36,7 @@ class MinterAuthorise(Body, frozen=True, kw_only=True, tag="MINTER_AUTHORISE"):
 def authorise(ctx: TxContext, body: MinterAuthorise) -> None:
     """MINTER_AUTHORISE: let an exchange or dealer mint a token up to a total supply."""
     party = ctx.party(body.party)
-    if party is None or party.role not in ("vasp", "dealer"):  # a "vasp" is an exchange
+    if party is None or party.role not in (EXCHANGE, "dealer"):
         raise Refused(E_ROLE, f"{body.party} is no exchange or dealer")
     if body.limit.asset not in ctx.genesis.currencies:
         raise Refused(E_TERMS, f"{body.limit.asset} is not a currency of this chain")
@@ -78,7 +78,7 @@ def _store(ctx: TxContext, party: str, limits: dict[str, int]) -> None:
 
 def check_may_mint(ctx: TxContext, token: str, minted: int) -> None:
     """Refuse unless the sender may mint ``minted`` more of ``token``; pass 0 to check a burn."""
-    if ctx.sender.role == "sbp":  # the central bank needs no authorisation
+    if ctx.sender.role == CENTRAL_BANK:  # the central bank needs no authorisation
         return
     limit = mint_limits_of(ctx, ctx.sender.id).get(token)
     if limit is None or ctx.get((BARRED, ctx.sender.id)) is not None:

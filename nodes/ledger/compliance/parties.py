@@ -35,16 +35,24 @@ from nodes.ledger.values.codes import (
     E_UNVERIFIED,
     Refused,
 )
-from nodes.ledger.values.records import Account, Party, Role
+from nodes.ledger.values.records import (
+    CENTRAL_BANK,
+    EXCHANGE,
+    LICENSOR,
+    MINISTRY,
+    Account,
+    Party,
+    Role,
+)
 from nodes.ledger.values.role_refusals import NoSecondAuthority, WrongRegistration
 
 __all__ = ["AccountOpen", "KeyRecover", "KeyRotate", "PartyBar", "PartyReadmit", "PartyRegister"]
 
-CUSTODIANS: Final = ("vasp", "dealer")
+CUSTODIANS: Final = (EXCHANGE, "dealer")
 """Roles that register investors and keep their accounts."""
-AUTHORITIES: Final = ("mof", "sbp", "pvara")
+AUTHORITIES: Final = (MINISTRY, CENTRAL_BANK, LICENSOR)
 """Roles of which any two can pause the ledger."""
-ADMITTED_ALONE: Final = ("investor", "vasp", "validator")
+ADMITTED_ALONE: Final = ("investor", EXCHANGE, "validator")
 """Roles that one authority may register alone, since they have no power over others without a
 licence or a place in the validator set."""
 

@@ -24,6 +24,7 @@ from nodes.ledger.settlement.entitlement import pass_late_claims
 from nodes.ledger.values.codes import E_AMOUNT, E_FUNDS, E_ROLE, Refused
 from nodes.ledger.values.contract_records import MOVEMENT, MovedLeg, Movement, note_of
 from nodes.ledger.values.market_records import Lot
+from nodes.ledger.values.records import CENTRAL_BANK, MINISTRY
 from nodes.ledger.values.role_refusals import NoCosigner
 
 
@@ -107,8 +108,8 @@ class Spending:
             for leg in self._legs:
                 dvp.check_may_trade(ctx, leg.hold.asset, owner)
         except Refused:
-            if owner.role == "mof":
-                raise Refused(E_ROLE, NoCosigner("sbp").detail, owner.id) from None
+            if owner.role == MINISTRY:
+                raise Refused(E_ROLE, NoCosigner(CENTRAL_BANK).detail, owner.id) from None
             raise
 
     def _left(self, hold: Hold) -> int:

@@ -60,11 +60,11 @@ from nodes.ledger.values.codes import (
     Refused,
 )
 from nodes.ledger.values.market_records import Auction, BidEntry, PricingBasis
-from nodes.ledger.values.records import MAX_AMOUNT
+from nodes.ledger.values.records import EXCHANGE, MAX_AMOUNT
 
 __all__ = ["AuctionClose", "AuctionOpen", "Bid"]
 
-BIDDERS_BY_PROXY: Final = ("investor", "vasp")
+BIDDERS_BY_PROXY: Final = ("investor", EXCHANGE)
 """The roles for which a dealer may bid non-competitively: investors and exchanges, but no banks."""
 MAX_PREMIUM_PRICE_E4: Final = 10_000_000
 """The highest price that a negative yield may give: ten times par."""

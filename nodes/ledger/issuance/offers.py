@@ -12,7 +12,7 @@ stay open longer, because buyers pay accrued interest only up to the settlement 
 
 Each transaction is a ``Body`` with a handler below it. The upper-case class attributes tell reports
 how to word and classify it (see ``Body``). ``ctx.rules`` has the switches of the ledger's rules
-version. Investors order through an exchange (role "vasp") or a bank ("dealer").
+version. Investors order through an exchange or a bank ("dealer").
 """
 
 from datetime import date
@@ -60,7 +60,7 @@ from nodes.ledger.values.codes import (
     Refused,
 )
 from nodes.ledger.values.market_records import Offer, Placement
-from nodes.ledger.values.records import MAX_SUPPLY, Account, Series
+from nodes.ledger.values.records import EXCHANGE, MAX_SUPPLY, Account, Series
 
 __all__ = ["OfferClose", "OfferOpen", "Subscribe", "Tender"]
 
@@ -129,7 +129,7 @@ def open_offer(ctx: TxContext, body: OfferOpen) -> None:
     if not series.metal and auction_rules(series).sets_coupon and not series.coupon_e4:
         raise Refused(E_TERMS, f"an auction must first set the rental rate of {series.id}")
     check_denomination(ctx, series.id, size)
-    distributors = ("vasp", "dealer") if ctx.rules.banks_subscribe else ("vasp",)
+    distributors = (EXCHANGE, "dealer") if ctx.rules.banks_subscribe else (EXCHANGE,)
     for id_ in body.exchanges:
         exchange = ctx.party(id_)
         if exchange is None or exchange.role not in distributors:

@@ -13,7 +13,7 @@ import msgspec
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.settlement.restraint import MOVE_ORDER
-from nodes.ledger.values.records import Account, Party
+from nodes.ledger.values.records import EXCHANGE, Account, Party
 
 
 # ``A`` is the type in which an output gives amounts.
@@ -43,7 +43,7 @@ def custodian_of(account: Account, parties: Mapping[str, Party]) -> str:
 def is_stranded(account: Account, parties: Mapping[str, Party]) -> bool:
     """Whether an investor's account is at an exchange whose licence is not in force."""
     firm = parties.get(custodian_of(account, parties))
-    return firm is not None and firm.role == "vasp" and firm.licence not in (None, "LICENSED")
+    return firm is not None and firm.role == EXCHANGE and firm.licence not in (None, "LICENSED")
 
 
 def custody_by_firm[A](
@@ -61,7 +61,7 @@ def custody_by_firm[A](
         if minor and account and (custodian := custodian_of(account, parties)):
             customers[custodian].add(account.owner)
             totals[custodian][asset] += minor
-    licences = {id_: party.licence for id_, party in parties.items() if party.role == "vasp"}
+    licences = {id_: party.licence for id_, party in parties.items() if party.role == EXCHANGE}
     return tuple(
         Custody(
             custodian=id_,

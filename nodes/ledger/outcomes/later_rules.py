@@ -4,8 +4,7 @@ The ledger's rules have numbered versions, and later ones allow more. A refusal'
 *detail*) is hashed into the receipt and can never change, so it can't name the later version that
 would accept the transaction. Outputs therefore call ``upgrade_advice`` where they show a refusal.
 
-``RuleSet.x.since`` is the version that introduced the feature ``x``. The role "dealer" is a bank,
-and "vasp" an exchange.
+``RuleSet.x.since`` is the version that introduced the feature ``x``. The role "dealer" is a bank.
 """
 
 from collections.abc import Iterator
@@ -17,6 +16,7 @@ from nodes.ledger.request_checks.access import access_row_for
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values import details
 from nodes.ledger.values.details import Detail, Fields
+from nodes.ledger.values.records import EXCHANGE
 from nodes.ledger.values.role_refusals import WrongSender
 
 
@@ -60,7 +60,7 @@ def upgrade_advice(genesis: Genesis, sender: str, sent: tx.Transaction, detail: 
     version_by_refusal = {
         refusal: since for since, refusal in needs if since > genesis.rules_version
     }
-    if isinstance(sent.body, tx.Subscribe) and genesis.roles.get(sender) == "vasp":
+    if isinstance(sent.body, tx.Subscribe) and genesis.roles.get(sender) == EXCHANGE:
         # Old rules don't let an exchange subscribe for its own account. `refusals` can't detect
         # this case, because the account may have been opened after genesis.
         own_account_refusal = Detail(details.NO_CLIENT, Fields(name=sent.body.securities_account))

@@ -13,7 +13,7 @@ from nodes.ledger.request_checks.access import ROWS
 from nodes.ledger.request_checks.references import first_result
 from nodes.ledger.transactions import Body, SeriesDefine
 from nodes.ledger.values import details
-from nodes.ledger.values.records import Referenced, Role
+from nodes.ledger.values.records import CENTRAL_BANK, Referenced, Role
 from nodes.ledger.values.role_refusals import (
     NoCosigner,
     NoSecondAuthority,
@@ -58,5 +58,5 @@ def _role_refusals(transaction: str) -> dict[str, RoleRefusal]:
         if row.transaction == transaction and row.co_signers in get_args(Role):
             refusals.append(NoCosigner(row.co_signers))
     if transaction == "CONTRACT_CALL":  # for a hold of the ministry
-        refusals.append(NoCosigner("sbp"))
+        refusals.append(NoCosigner(CENTRAL_BANK))
     return {refusal.detail: refusal for refusal in refusals}

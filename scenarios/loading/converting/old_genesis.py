@@ -16,7 +16,7 @@ from nodes.ledger.conventions.closed_days import USUAL_WEEKEND
 from nodes.ledger.conventions.currencies import PKR
 from nodes.ledger.conventions.terms import COUPON_TERMS
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.values.records import LIMITS_BY_NAME
+from nodes.ledger.values.records import EXCHANGE, LIMITS_BY_NAME
 from nodes.ledger.versions import RULES_V4, RULES_V5, RULES_V8
 from scenarios.calendar.weekdays import weekend_of
 from scenarios.derived_facts import ledger_nodes
@@ -114,7 +114,7 @@ def without_new_accounts(scenario: Scenario, has_verbs: bool, settings: Settings
     accountless = set() if has_default_accounts else holders_without_account(market) & listed
     changes: dict[str, Settings] = {}
     for party in market.parties:
-        is_unlicensed_exchange = PARTY_ROLES.get(party.role or "") == "vasp" and not party.licence
+        is_unlicensed_exchange = PARTY_ROLES.get(party.role or "") == EXCHANGE and not party.licence
         if party.id in accountless and party.balance is None:
             changes[party.id] = {"balance": "none"}
         elif party.id in only_in_balances and is_unlicensed_exchange:

@@ -17,6 +17,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from nodes.ledger.conventions.currencies import decimal_places_of
+from nodes.ledger.values.records import EXCHANGE, MINISTRY
 from scenarios.errors import ScenarioError, typo_hint, unknown
 from scenarios.loading.reading.phase import Read
 from scenarios.loading.reading.sources import Source
@@ -229,7 +230,7 @@ class ShortForms:
             parties.append(replace(stated, balance=None))
             if stated.balance == "none":
                 continue
-            if role == "vasp" and party.licence is None and party.id in only_in_balances:
+            if role == EXCHANGE and party.licence is None and party.id in only_in_balances:
                 parties[-1] = replace(parties[-1], licence="LICENSED")
             if stated.balance is None and party.id not in accountless:
                 continue
@@ -243,9 +244,9 @@ class ShortForms:
             if id_ not in existing:
                 # An exchange can subscribe only for an account that it keeps as a custodian.
                 account = replace(
-                    account, custodian=party.id if role == "vasp" else party.custodian
+                    account, custodian=party.id if role == EXCHANGE else party.custodian
                 )
-                if role == "vasp" and party.licence is None:
+                if role == EXCHANGE and party.licence is None:
                     parties[-1] = replace(parties[-1], licence="LICENSED")
             if id_ in listed:  # The account keeps its place, on which random payments depend.
                 [account] = by_key([account], [accounts.pop(listed[id_])], "id")
@@ -286,7 +287,7 @@ class ShortForms:
         if isinstance(market.calendar, str) and market.calendar not in shipped_calendars():
             market = replace(market, calendar=None)  # Validation reports it.
         known = {series.id: series for series in market.series}
-        issuers = [party.id for party in market.parties if party.role in ("mof", "ministry")]
+        issuers = [party.id for party in market.parties if party.role in (MINISTRY, "ministry")]
         accounts = [account.id for account in market.accounts if account.owner in issuers]
         tokens = token_decimals(self._document.get("genesis"))
         completed = []

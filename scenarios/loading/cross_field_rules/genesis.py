@@ -18,7 +18,7 @@ from typing import Any, Final
 
 from nodes.ledger.conventions.currencies import CURRENCIES, PKR, UNIT_PLURALS
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.values.records import SHARE_LIMITS
+from nodes.ledger.values.records import MINISTRY, SHARE_LIMITS
 from scenarios.calendar.weekdays import WEEKDAYS
 from scenarios.errors import ScenarioError, did_you_mean, join, quoted, typo_hint, unknown
 from scenarios.market.cash_scale import with_scaled_cash
@@ -310,7 +310,7 @@ def _merged_problems(scenario: Scenario) -> Iterator[ScenarioError]:
             if getattr(crowd, name) is None:
                 place = places["crowds", crowd.id]
                 yield ScenarioError(f"{place}.{name}", f'missing for the new crowd "{crowd.id}"')
-    has_ministry = any(PARTY_ROLES.get(party.role or "") == "mof" for party in spec.parties)
+    has_ministry = any(PARTY_ROLES.get(party.role or "") == MINISTRY for party in spec.parties)
     for series in spec.series:
         is_commodity = series.metal or series.instrument == "commodity"
         kind_field = "metal" if is_commodity else "maturity_date"

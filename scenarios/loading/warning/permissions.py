@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_LICENCE
+from nodes.ledger.values.records import EXCHANGE
 from scenarios.loading.checking.phase import Valid
 from scenarios.loading.cross_field_rules.planned_issues import outline
 from scenarios.plan.submissions import workload_name
@@ -68,7 +69,7 @@ def _licence_warnings(context: Context) -> Iterator[str]:
 
 def _never_licensed(context: Context) -> dict[str, str]:
     """Exchange -> licence state, for the exchanges that stay unlicensed throughout the run."""
-    exchanges = [party for party in context.genesis.parties if party.role == "vasp"]
+    exchanges = [party for party in context.genesis.parties if party.role == EXCHANGE]
     licences: dict[str, str] = {
         firm.id: firm.licence for firm in exchanges if firm.licence != "LICENSED"
     }

@@ -21,7 +21,7 @@ from typing import Final, get_args
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.parties import CUSTODIANS
 from nodes.ledger.request_checks.access import access_row_for
-from nodes.ledger.values.records import Role
+from nodes.ledger.values.records import CENTRAL_BANK, LICENSOR, MINISTRY, Role
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.loading.cross_field_rules.planned_issues import outline
 from scenarios.plan.order import body_of
@@ -33,7 +33,7 @@ from scenarios.workload.base import Context, Submission
 from scenarios.workload.market import Market
 
 ROLES: Final = get_args(Role)
-_REGISTRARS: Final = ("pvara", "sbp")
+_REGISTRARS: Final = (LICENSOR, CENTRAL_BANK)
 """The roles that register parties other than investors."""
 
 
@@ -114,9 +114,9 @@ class _Roles:
                     return f"{buyer} can't trade with itself; `pay` moves assets between accounts"
                 series = names.series.get(delivery.amount.asset)
                 for side in (step.party, buyer):
-                    if names.roles[side] == "mof" and series and not series.metal:
+                    if names.roles[side] == MINISTRY and series and not series.metal:
                         traders = [role for role in ROLES if self._may_send(role, step.type)]
-                        traders.remove("mof")
+                        traders.remove(MINISTRY)
                         return f"{self._party(side)} may not trade debt; {self._only(traders)}"
         return ""
 

@@ -10,6 +10,7 @@ the licensor, ``secp`` the company registrar, and ``mof`` the ministry of financ
 from typing import Final
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.values.records import LICENSOR, MINISTRY, REGISTRAR
 from scenarios.errors import quoted
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
 from scenarios.verbs.names import Names
@@ -24,7 +25,7 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
     names, governance, verb = planning.names, planning.governance, request.verb
     firm, grade = governance.exchange(verb), (verb.as_ or "full").lower()
     # Each stage is a pair: the role that signs it, and its transaction.
-    licensor, stages = authority(names, verb, "pvara"), licensing_steps(firm)
+    licensor, stages = authority(names, verb, LICENSOR), licensing_steps(firm)
     if grade == "noc":
         return [Part(licensor, stages[0][1])]
     if grade != "full":
@@ -33,20 +34,20 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
     # A full licence requires that the ministry has put the regulations into force.
     regulations = tx.RegulationsCommence()
     if governance.at_start.may_apply(firm) and not governance.at_start.has_passed(regulations):
-        parts.append(Part(names.with_role("mof"), regulations, (licensor,)))
+        parts.append(Part(names.with_role(MINISTRY), regulations, (licensor,)))
     for role, body in stages:
         if not governance.at_start.has_passed(body):
-            parts.append(Part(licensor if role == "pvara" else _registrar(names), body))
+            parts.append(Part(licensor if role == LICENSOR else _registrar(names), body))
     if names.may_lack_account(firm):
         parts.append(Part(firm, first_account_opening(firm, firm)))
     return parts
 
 
 def _registrar(names: Names) -> str:
-    if "secp" not in names.roles.values():
+    if REGISTRAR not in names.roles.values():
         remedy = "add one to genesis.parties, or first `onboard` a party `as` registrar"
         raise VerbError("", f"a full licence needs a party with the role registrar; {remedy}")
-    return names.with_role("secp")
+    return names.with_role(REGISTRAR)
 
 
 LICENSE: Final = VerbKind(

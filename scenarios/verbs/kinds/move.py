@@ -29,6 +29,7 @@ from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.outcomes.custody import move_hash
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.restraint import MOVE_ORDER
+from nodes.ledger.values.records import CENTRAL_BANK, LICENSOR
 from scenarios.verbs.custody import Custody
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
 from scenarios.verbs.parts import Part, account_id_error
@@ -46,10 +47,10 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
     move = planning.governance.move(verb, request.at_us)
     if names.roles[move.to] not in CUSTODIANS or move.to == move.subject:
         raise VerbError("to", "expected another bank or exchange, which takes the holdings over")
-    if verb.by and names.roles[verb.by] != "pvara":
+    if verb.by and names.roles[verb.by] != LICENSOR:
         raise VerbError("by", "expected the licensor; without `by`, the customers act themselves")
-    # With `by`, the licensor ("pvara") forces the transfers, and the central bank ("sbp") co-signs.
-    cosigners = (names.with_role("sbp"),) if verb.by else ()
+    # With `by`, the licensor forces the transfers, and the central bank co-signs.
+    cosigners = (names.with_role(CENTRAL_BANK),) if verb.by else ()
     rules = RuleSet(planning.governance.rules_before(move.at_us))
     ends_holds = bool(verb.by) and rules.moves_end_holds
     assets, parts = (*names.currencies, *names.series), []

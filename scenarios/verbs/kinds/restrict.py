@@ -7,7 +7,7 @@ commodity. The issuer sends it, and the central bank (role ``sbp``) co-signs.
 from typing import Final
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.values.records import LIMITS, LIMITS_BY_NAME, UNKNOWN_COUNTRY
+from nodes.ledger.values.records import CENTRAL_BANK, LIMITS, LIMITS_BY_NAME, UNKNOWN_COUNTRY
 from scenarios.values.units import LIFTED, ten_thousandths, without_percent_sign
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
 from scenarios.verbs.parts import Part, named_series
@@ -36,7 +36,7 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
     if isinstance(verb.hold_days, int) and not planning.surroundings.days.has_days:
         problem = "without business days, a holding period never ends"
         raise VerbError("hold_days", f'{problem}; add the workload {{ kind = "days" }}')
-    return [Part(sender, _body(verb), (planning.names.with_role("sbp"),))]
+    return [Part(sender, _body(verb), (planning.names.with_role(CENTRAL_BANK),))]
 
 
 def _body(verb: Verb) -> tx.SeriesRestrict:

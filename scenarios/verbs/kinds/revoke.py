@@ -7,6 +7,7 @@ for good. The ledger revokes only a suspended licence, so the verb suspends it f
 from typing import Final
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.values.records import LICENSOR
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
 from scenarios.verbs.parts import Part, authority
 from scenarios.verbs.register import suspension_and_revocation
@@ -14,7 +15,7 @@ from scenarios.verbs.register import suspension_and_revocation
 
 def _parts(planning: Planning, request: Request) -> list[Part]:
     firm = planning.governance.exchange(request.verb)
-    licensor = authority(planning.names, request.verb, "pvara")
+    licensor = authority(planning.names, request.verb, LICENSOR)
     bodies = list(suspension_and_revocation(firm))
     if planning.governance.at_start.may_apply(firm):
         # The exchange may have only the preliminary no-objection certificate by then, which lapses

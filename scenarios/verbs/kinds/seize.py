@@ -7,6 +7,7 @@ its owner's consent, and the central bank (role ``sbp``) co-signs.
 from typing import Final
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.values.records import CENTRAL_BANK, LICENSOR
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
 from scenarios.verbs.parts import FREEZE_ORDER, Part, authority
 
@@ -25,7 +26,7 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         amount=money,
         order=verb.order or (FREEZE_ORDER if executes_freeze else request.id),
     )
-    return [Part(authority(names, verb, "pvara"), body, (names.with_role("sbp"),))]
+    return [Part(authority(names, verb, LICENSOR), body, (names.with_role(CENTRAL_BANK),))]
 
 
 SEIZE: Final = VerbKind(
@@ -36,6 +37,6 @@ SEIZE: Final = VerbKind(
     optional=("order", "by", "reference"),
     example="{amount} from {payer} to {payee} order court 7",
     transactions=(Sent(tx.ForcedTransfer),),
-    owner=lambda planning, verb: authority(planning.names, verb, "pvara"),
+    owner=lambda planning, verb: authority(planning.names, verb, LICENSOR),
     parts=_parts,
 )

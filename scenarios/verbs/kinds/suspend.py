@@ -7,6 +7,7 @@ exchange and its customers, until the verb ``license`` reinstates it.
 from typing import Final
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.values.records import LICENSOR
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
 from scenarios.verbs.parts import Part, authority
 from scenarios.verbs.register import suspension_and_revocation
@@ -14,7 +15,7 @@ from scenarios.verbs.register import suspension_and_revocation
 
 def _parts(planning: Planning, request: Request) -> list[Part]:
     suspension, _ = suspension_and_revocation(planning.governance.exchange(request.verb))
-    return [Part(authority(planning.names, request.verb, "pvara"), suspension)]
+    return [Part(authority(planning.names, request.verb, LICENSOR), suspension)]
 
 
 SUSPEND: Final = VerbKind(

@@ -18,7 +18,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.values.records import Series
+from nodes.ledger.values.records import MINISTRY, Series
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.halts import halt_amid_deals
 from scenarios.workload.market.offers import buy_back, sell
@@ -134,7 +134,7 @@ def _sell_metal(cycle: Cycle, series: Series, vault: str, attestation: tx.VaultA
         if not daily.misses():
             daily.add(vault, attestation)
             _fix_price(daily, series)
-    ministry = Trader(participants.mof, "mof", participants.treasury, participants.treasury)
+    ministry = Trader(participants.mof, MINISTRY, participants.treasury, participants.treasury)
     if not plan.one_in(4):
         lots = sell(cycle, series)
         buy_back(cycle, series, [replace(lot, amount=1) for lot in lots])

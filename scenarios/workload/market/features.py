@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import USD
+from nodes.ledger.values.records import EXCHANGE, REGISTRAR
 from scenarios.workload.market import (
     auctions,
     commodities,
@@ -36,11 +37,11 @@ from scenarios.workload.market.plan import ROUNDS_PER_DAY, UNKNOWN, Plan
 NEEDS: Final[dict[str, Callable[[Participants], object]]] = {
     "two traders": lambda p: len(p.traders) > 1,
     "a dealer": lambda p: p.trading("dealer"),
-    "a custodian": lambda p: p.trading("dealer", "vasp"),
+    "a custodian": lambda p: p.trading("dealer", EXCHANGE),
     "a client of an exchange": lambda p: any(t.exchange for t in p.trading("investor")),
     "a ministry": lambda p: p.treasury,
     "a licensor": lambda p: p.pvara,
-    "a registrar": lambda p: p.first("secp"),
+    "a registrar": lambda p: p.first(REGISTRAR),
     "a vault": lambda p: p.first("vault"),
     "an investor without an account": lambda p: p.idle,
     "a holding of a series": lambda p: p.has_holding,

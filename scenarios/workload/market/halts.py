@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.records import CENTRAL_BANK, LICENSOR, MINISTRY
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.offers import buy_back, sell
 from scenarios.workload.market.participants import Lot
@@ -37,7 +38,9 @@ def halt_amid_deals(cycle: Cycle, lot: Lot) -> None:
     """Plan deals in ``lot``, a halt that interrupts them, more deals, and usually a resumption."""
     plan, series = cycle.plan, lot.series.id
     # The central bank, the ministry of finance and the licensor, as far as they exist.
-    authorities = [id_ for id_ in map(plan.participants.first, ("sbp", "mof", "pvara")) if id_]
+    authorities = [
+        id_ for id_ in map(plan.participants.first, (CENTRAL_BANK, MINISTRY, LICENSOR)) if id_
+    ]
     sender, cosigner = plan.stream.sample(authorities, 2)
     halt, resumption = tx.SeriesHalt(series=series), tx.SeriesResume(series=series)
     may_stop_redemptions = plan.genesis.rules.redemption_stops and bool(lot.series.metal)

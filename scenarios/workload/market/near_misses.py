@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4
-from nodes.ledger.values.records import MAX_AMOUNT, MAX_RATE_E4, OPEN_ENDED
+from nodes.ledger.values.records import CENTRAL_BANK, LICENSOR, MAX_AMOUNT, MAX_RATE_E4, OPEN_ENDED
 from scenarios.workload.market.participants import Trader
 from scenarios.workload.market.plan import UNKNOWN, Draft, Plan
 
@@ -213,7 +213,7 @@ def draw_near_miss(plan: Plan, draft: Draft) -> Draft:
 
 def frozen(plan: Plan, trader: Trader) -> tuple[Draft, Draft]:
     """The transactions that freeze and unfreeze one or all of a trader's accounts."""
-    authority = plan.stream.pick(plan.participants.of_role("sbp", "pvara"))
+    authority = plan.stream.pick(plan.participants.of_role(CENTRAL_BANK, LICENSOR))
     account, order = plan.pick(trader.cash, trader.securities, ""), plan.name("order")
     party = "" if account else trader.id
     return (

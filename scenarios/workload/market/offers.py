@@ -18,7 +18,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.values.records import Series
+from nodes.ledger.values.records import EXCHANGE, Series
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.near_misses import draw_restriction_pair
 from scenarios.workload.market.participants import Lot
@@ -102,7 +102,7 @@ def _plan_offer(cycle: Cycle, series: Series, lots: list[Lot], *, buyback: bool)
         due = cycle.today - timedelta(plan.pick(0, 0, 0, 1))
         if cycle.misses():
             due = plan.date_of(max(0, day + plan.pick(-2, -1, 1)))
-    amounts, firms = [lot.amount for lot in lots], plan.participants.of_role("vasp", "dealer")
+    amounts, firms = [lot.amount for lot in lots], plan.participants.of_role(EXCHANGE, "dealer")
     opening = tx.OfferOpen(
         id=plan.name("offer"),
         amount=tx.Money(series.id, plan.pick(max(amounts), max(amounts), sum(amounts))),
@@ -179,7 +179,7 @@ def tokens(cycle: Cycle) -> None:
     """Plan that an exchange or dealer is authorised, mints and burns a token, and is revoked."""
     plan, participants = cycle.plan, cycle.plan.participants
     sbp, currency = participants.sbp, plan.stream.pick(plan.genesis.currencies)
-    minter, holder = plan.trader(among=participants.trading("dealer", "vasp")), plan.trader()
+    minter, holder = plan.trader(among=participants.trading("dealer", EXCHANGE)), plan.trader()
     amount = tx.Money(currency, plan.stream.between(1, 10**6))
     supply = sum(balance.amount for balance in plan.genesis.balances if balance.asset == currency)
     limit = replace(amount, amount=min(10**17, plan.pick(10**17, supply + amount.amount)))

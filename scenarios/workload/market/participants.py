@@ -11,9 +11,9 @@ from typing import Final
 import msgspec
 
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.values.records import Party, Series
+from nodes.ledger.values.records import CENTRAL_BANK, EXCHANGE, LICENSOR, MINISTRY, Party, Series
 
-TRADING_ROLES: Final = ("dealer", "vasp", "investor")
+TRADING_ROLES: Final = ("dealer", EXCHANGE, "investor")
 MAX_NAME: Final = 64
 """The longest id that a transaction can name."""
 
@@ -69,9 +69,9 @@ class Participants:
         self.has_holding: Final = any(self.holders(series) for series in genesis.series)
         """Whether a trader has an opening balance of any series."""
         self.has_second_currency: Final = len(genesis.currencies) > 1
-        self.sbp: Final = self.first("sbp")
-        self.mof: Final = self.first("mof")
-        self.pvara: Final = self.first("pvara")
+        self.sbp: Final = self.first(CENTRAL_BANK)
+        self.mof: Final = self.first(MINISTRY)
+        self.pvara: Final = self.first(LICENSOR)
         self.treasury: Final = next(iter(self._accounts.get(self.mof, ())), "")
         """The ministry's account for new series; empty if it has none."""
 
@@ -97,11 +97,11 @@ class Participants:
         firm = self.parties.get(party.custodian) if party.role == "investor" else party
         if party.role not in TRADING_ROLES or not accounts or not party.verified or firm is None:
             return None
-        if firm.role == "vasp" and firm.licence != "LICENSED":
+        if firm.role == EXCHANGE and firm.licence != "LICENSED":
             return None
         # Cash goes through the richest account. Securities prefer an account that holds some, and
         # otherwise any account but that one.
         cash = max(accounts, key=lambda account: self.unspent.get((account, self._currency), 0))
         securities = max(accounts, key=lambda account: (account in self._invested, account != cash))
-        exchange = firm.id if firm.role == "vasp" else ""
+        exchange = firm.id if firm.role == EXCHANGE else ""
         return Trader(party.id, party.role, cash, securities, party.custodian, exchange)

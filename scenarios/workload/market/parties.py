@@ -19,13 +19,28 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.values.records import Licence, Role
+from nodes.ledger.values.records import (
+    CENTRAL_BANK,
+    EXCHANGE,
+    LICENSOR,
+    MINISTRY,
+    REGISTRAR,
+    Licence,
+    Role,
+)
 from scenarios.workload.market.cycle import Cycle, Feature
 from scenarios.workload.market.payments import trusted_issuer
 from scenarios.workload.market.plan import UNKNOWN
 
 LEI_BODY_DIGITS: Final = 18
-JOINTLY_ADMITTED: Final[tuple[Role, ...]] = ("mof", "sbp", "pvara", "secp", "dealer", "vault")
+JOINTLY_ADMITTED: Final[tuple[Role, ...]] = (
+    MINISTRY,
+    CENTRAL_BANK,
+    LICENSOR,
+    REGISTRAR,
+    "dealer",
+    "vault",
+)
 """The roles whose registration needs two authorities, in ledger versions with joint admission."""
 
 
@@ -50,7 +65,7 @@ def _register_party(
         verified=verified,
     )
     if cosigners:
-        cycle.wrong_first(registrar, [body], *plan.pick((), plan.participants.of_role("secp")))
+        cycle.wrong_first(registrar, [body], *plan.pick((), plan.participants.of_role(REGISTRAR)))
     cycle.send(registrar, body, *cosigners)
     # Invalid registrations: a taken LEI, a malformed one, a wrong role, or a taken key.
     second = replace(body, id=other, public_key=plan.key_of(other))
@@ -58,7 +73,7 @@ def _register_party(
         second,
         replace(second, lei=body.lei[::-1]),
         replace(second, lei=max(party.lei for party in plan.genesis.parties) or body.lei),
-        replace(second, lei="", role="sbp" if role == "investor" else "investor"),
+        replace(second, lei="", role=CENTRAL_BANK if role == "investor" else "investor"),
         replace(second, lei="", public_key=body.public_key),
     ]
     cycle.wrong(registrar, wrong, *cosigners)
@@ -72,7 +87,7 @@ def _register_party(
 def onboarding(cycle: Cycle) -> None:
     """Plan that a new client is registered, verified and funded, then loses its verification."""
     plan, participants = cycle.plan, cycle.plan.participants
-    custodian = plan.trader(among=participants.trading("dealer", "vasp"))
+    custodian = plan.trader(among=participants.trading("dealer", EXCHANGE))
     verified = plan.one_in(2)
     client = _register_party(cycle, custodian.id, "investor", verified=verified)
     opening = tx.AccountOpen(id=f"{client}/main", owner=client)
@@ -111,7 +126,7 @@ def _change_custodian(cycle: Cycle) -> None:
     investors = participants.trading("investor")
     if investors and plan.one_in(2):
         investor = plan.trader(among=investors)
-        custodian = plan.trader(among=participants.trading("dealer", "vasp"))
+        custodian = plan.trader(among=participants.trading("dealer", EXCHANGE))
         opening = tx.AccountOpen(id=plan.account_name(custodian.id, "moved"), owner=investor.id)
         cycle.wrong_first(custodian.id, [opening])
         if (firm := plan.trader(custodian)).role != "investor":
@@ -123,8 +138,8 @@ def _change_custodian(cycle: Cycle) -> None:
 def licences(cycle: Cycle) -> None:
     """Plan a new exchange's licensing, which succeeds, lapses or ends in the licence's loss."""
     plan, participants = cycle.plan, cycle.plan.participants
-    pvara, secp = participants.pvara, participants.first("secp")
-    firm = _register_party(cycle, pvara, "vasp")
+    pvara, secp = participants.pvara, participants.first(REGISTRAR)
+    firm = _register_party(cycle, pvara, EXCHANGE)
 
     def state(licence: Licence) -> tx.LicenceSet:
         return tx.LicenceSet(party=firm, state=licence)
@@ -162,7 +177,7 @@ def recoveries(cycle: Cycle) -> None:
     """Plan that a custodian or two authorities replace a new party's key, then restore it."""
     plan, participants = cycle.plan, cycle.plan.participants
     sbp, pvara = participants.sbp, participants.pvara
-    custodians = participants.trading("dealer", "vasp")
+    custodians = participants.trading("dealer", EXCHANGE)
     if custodians and plan.one_in(2):
         sender = plan.trader(among=custodians).id
         party = _register_party(cycle, sender, "investor")

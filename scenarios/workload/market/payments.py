@@ -18,7 +18,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.values.records import MAX_AMOUNT, Series
+from nodes.ledger.values.records import EXCHANGE, LICENSOR, MAX_AMOUNT, Series
 from scenarios.workload.market.cycle import TRADERS, Cycle, Feature
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.plan import ROUNDS_PER_DAY
@@ -156,8 +156,8 @@ def trusted_issuer(cycle: Cycle, topic: str, subject: str) -> str:
     topics = plan.genesis.policies.claim_topics
     trusted = {name for entry in topics if entry.topic == topic for name in entry.issuers}
     candidates = [
-        *participants.of_role("pvara"),
-        *(t.id for t in participants.trading("dealer", "vasp")),
+        *participants.of_role(LICENSOR),
+        *(t.id for t in participants.trading("dealer", EXCHANGE)),
     ]
     issuers = [id_ for id_ in candidates if trusted & {id_, participants.parties[id_].role}]
     # Newer rules forbid a claim about oneself, so that is planned only as a mistake.

@@ -20,6 +20,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.values.records import CENTRAL_BANK, LICENSOR, MINISTRY
 from scenarios.workload.market.cycle import TRADERS, Cycle, Feature
 from scenarios.workload.market.near_misses import draw_restriction_pair
 from scenarios.workload.market.participants import Lot, Trader
@@ -35,7 +36,7 @@ def _odd(amount: tx.Money) -> tx.Money:
 def freeze(cycle: Cycle, account: str, amount: tx.Money) -> tuple[str, tx.UnfreezeOrder]:
     """Freeze an amount; return the authority and the transaction with which it lifts the order."""
     plan = cycle.plan
-    authority = plan.stream.pick(plan.participants.of_role("sbp", "pvara"))
+    authority = plan.stream.pick(plan.participants.of_role(CENTRAL_BANK, LICENSOR))
     order = plan.name("order")
     freezing = tx.FreezeOrder(account=account, amount=amount, order=order)
     cycle.wrong(authority, [replace(freezing, amount=_odd(amount), order=plan.name("order"))])
@@ -47,7 +48,7 @@ def unfreeze(cycle: Cycle, authority: str, lifting: tx.UnfreezeOrder, unit: int 
     """Plan the lifting of a freeze, after faulty attempts such as one by another authority."""
     assert lifting.amount is not None
     more = replace(lifting.amount, amount=lifting.amount.amount + unit)
-    for other in cycle.plan.participants.of_role("sbp", "pvara"):
+    for other in cycle.plan.participants.of_role(CENTRAL_BANK, LICENSOR):
         if other != authority:
             cycle.wrong_first(other, [lifting])
     wrong = [replace(lifting, amount=more), replace(lifting, order=UNKNOWN)]
@@ -142,7 +143,7 @@ def sanctions(cycle: Cycle) -> None:
         cycle.wrong(impose.sender, [tx.FreezeOrder(party=UNKNOWN, order=UNKNOWN)])
     cycle.send(impose.sender, impose.body)
     cycle.wrong(impose.sender, [impose.body])
-    cycle.wrong(plan.pick(trader.id, *participants.of_role("sbp", "pvara")), [lift.body])
+    cycle.wrong(plan.pick(trader.id, *participants.of_role(CENTRAL_BANK, LICENSOR)), [lift.body])
     _plan_restricted_deals(cycle, trader)
     spend(cycle, trader, trader.cash, cycle.cash(1))
     if isinstance(lift.body, tx.PartyReadmit):
@@ -180,7 +181,7 @@ def pauses(cycle: Cycle) -> None:
     """Plan a short pause of the ledger by two authorities, with transactions tried during it."""
     plan = cycle.plan
     authorities = [
-        id_ for role in ("sbp", "mof", "pvara") if (id_ := plan.participants.first(role))
+        id_ for role in (CENTRAL_BANK, MINISTRY, LICENSOR) if (id_ := plan.participants.first(role))
     ]
     # A plan has at most one pause, which takes three rounds. ``claim`` succeeds only once.
     if len(authorities) < 2 or cycle.round + 3 > len(plan.rounds) or not plan.claim("pause"):

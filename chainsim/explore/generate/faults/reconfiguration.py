@@ -16,10 +16,10 @@ import msgspec
 from chainsim.explore.generate.faults.draw import Draw
 from consensus.types import max_faulty
 from nodes.ledger.governance.validators import FEWEST
+from nodes.ledger.values.records import EXCHANGE, LICENSOR
 from scenarios.faults.membership import AddValidator, RevokeLicence
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.places.sites import addressed_steps, stated_routes
-from scenarios.plan.submissions import LICENSOR
 from scenarios.schema import Observer, Scenario
 from scenarios.tables.genesis_spec import PARTY_ROLES, PartySpec
 
@@ -140,8 +140,9 @@ def with_licences(scenario: Scenario) -> Scenario:
     known = {
         party.id: PARTY_ROLES.get(party.role or "") for party in merged_genesis(scenario).parties
     }
-    # The role "vasp" (virtual asset service provider) is that of a licensed exchange.
-    new = [PartySpec(id=id_, role="vasp", licence="LICENSED") for id_ in firms if id_ not in known]
+    new = [
+        PartySpec(id=id_, role=EXCHANGE, licence="LICENSED") for id_ in firms if id_ not in known
+    ]
     if LICENSOR not in known.values():
         new.append(PartySpec(id=LICENSOR, role=LICENSOR))
     genesis = scenario.genesis

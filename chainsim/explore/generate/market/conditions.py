@@ -29,7 +29,7 @@ from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.store import kinds
 from nodes.ledger.values import codes
-from nodes.ledger.values.records import MAX_AMOUNT, Programme, Series
+from nodes.ledger.values.records import EXCHANGE, MAX_AMOUNT, Programme, Series
 from scenarios.workload.market.auctions import PRICES_E4, RATES_E4
 from scenarios.workload.market.participants import Trader
 from scenarios.workload.market.plan import Draft, Plan
@@ -115,7 +115,7 @@ class Conditions:
         participants = self._plan.participants
         firms = [
             *participants.of_role("dealer"),
-            *(vasp.id for vasp in participants.trading("vasp")),
+            *(vasp.id for vasp in participants.trading(EXCHANGE)),
         ]
         return next((firm for firm in firms if firm != subject), subject)
 

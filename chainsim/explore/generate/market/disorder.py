@@ -21,6 +21,7 @@ from chainsim.explore.generate.market.extremes import extremes
 from chainsim.explore.generate.market.fields import Fields
 from consensus.declaration import Declaration
 from nodes.ledger import transactions as tx
+from nodes.ledger.values.records import EXCHANGE, MINISTRY
 from scenarios.support.rng import PPM, Stream
 from scenarios.workload.base import Context, Submission
 from scenarios.workload.market import Market
@@ -192,7 +193,7 @@ def _obstacles(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[tuple
     """Yield (round, transaction) for restrictions on traders or the issuer, and their ends."""
     people = plan.participants
     # The issuer is the ministry of finance (``mof``), if it has an account.
-    issuer = Trader(people.mof, "mof", people.treasury, people.treasury)
+    issuer = Trader(people.mof, MINISTRY, people.treasury, people.treasury)
     issuers = [issuer] if people.treasury else []
     for _ in range(disorder.obstacles if people.traders else 0):
         at = stream.below(len(plan.rounds))
@@ -205,8 +206,8 @@ def _changes(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[tuple[i
     quorum, and for revocations of exchanges' licences."""
     people = plan.participants
     members = [id_ for id_ in plan.genesis.committee.ids if id_ in people.parties]
-    # The role "vasp" is an exchange, and ``pvara`` the authority that licenses exchanges.
-    firms = [id_ for id_ in people.of_role("vasp") if id_ not in members]
+    # ``pvara`` is the authority that licenses exchanges.
+    firms = [id_ for id_ in people.of_role(EXCHANGE) if id_ not in members]
     for _ in range(disorder.changes if members else 0):
         at = stream.below(len(plan.rounds))
         subject = stream.pick(stream.pick((members, firms or members)))
@@ -217,7 +218,7 @@ def _changes(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[tuple[i
             "VALIDATOR_UPDATE", {"change": change, "validator": subject, "public_key": key}
         )
         yield at, Draft(sender, body, (*others, *plan.pick([], firms)))
-        if people.pvara and people.parties[subject].role == "vasp" and plan.one_in(2):
+        if people.pvara and people.parties[subject].role == EXCHANGE and plan.one_in(2):
             at = max(0, at + stream.between(-2, 8))
             yield at, Draft(people.pvara, tx.LicenceSet(party=subject, state="SUSPENDED"))
             yield at, Draft(people.pvara, tx.LicenceSet(party=subject, state="REVOKED"))

@@ -19,7 +19,7 @@ from chainsim.explore.generate.market.market_rules import with_latest_rules, wit
 from chainsim.explore.generate.market.unusual import at_end_of_month, with_unusual_genesis
 from nodes.ledger.conventions.calendar import add_months
 from nodes.ledger.transactions import SeriesDefine
-from nodes.ledger.values.records import Rules
+from nodes.ledger.values.records import EXCHANGE, Rules
 from nodes.ledger.versions import RULES_V1, RULES_V3, RULES_V4, RULES_V5
 from scenarios.loading.cross_field_rules.genesis import checked_genesis
 from scenarios.market.genesis import cheap_keys, first_business_day, rules_version, under_rules
@@ -167,13 +167,13 @@ def _has_valid_genesis(scenario: Scenario) -> bool:
 def _with_other_custody(spec: GenesisSpec, stream: Stream) -> GenesisSpec:
     """Give some clients a separate account for cash, and move some accounts to other custodians,
     one of which has no licence yet. This exposes a ledger that checks the wrong account or firm."""
-    # A "vasp" (virtual asset service provider) is an exchange. This one has only a no-objection
-    # certificate (NOC), and one in three is registered for anti-money-laundering reports (goAML).
+    # This exchange has only a no-objection certificate (NOC), and one in three is registered for
+    # anti-money-laundering reports (goAML).
     applicant = PartySpec(
-        id=APPLICANT, role="vasp", licence="NOC_GRANTED", goaml=not stream.below(3)
+        id=APPLICANT, role=EXCHANGE, licence="NOC_GRANTED", goaml=not stream.below(3)
     )
     parties, accounts = (*spec.parties, applicant), []
-    exchanges = [party.id for party in parties if _role(party) == "vasp"]
+    exchanges = [party.id for party in parties if _role(party) == EXCHANGE]
     firms = exchanges + [party.id for party in parties if _role(party) == "dealer"]
     for account in spec.accounts:
         parts = [account]

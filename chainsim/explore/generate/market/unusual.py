@@ -18,6 +18,7 @@ from nodes.ledger.conventions.calendar import add_months
 from nodes.ledger.genesis import CLAIM_TOPICS
 from nodes.ledger.instruments.schedule import payment_day
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.records import EXCHANGE, LICENSOR, MINISTRY
 from scenarios.loading.cross_field_rules.genesis import checked_genesis
 from scenarios.market.genesis import cheap_keys, closed_days, rules_version
 from scenarios.market.genesis_merge import merged_genesis
@@ -130,7 +131,7 @@ def _with_second_issuer(spec: GenesisSpec) -> GenesisSpec:
     account = AccountSpec(id=f"{SECOND_ISSUER}/cash", owner=SECOND_ISSUER)
     return replace(
         spec,
-        parties=(*spec.parties, PartySpec(id=SECOND_ISSUER, role="mof", country="PK")),
+        parties=(*spec.parties, PartySpec(id=SECOND_ISSUER, role=MINISTRY, country="PK")),
         accounts=(*spec.accounts, account),
         series=(*spec.series[:-1], replace(spec.series[-1], issuer_account=account.id)),
     )
@@ -151,9 +152,9 @@ def _with_banks_as_clients(spec: GenesisSpec, stream: Stream) -> GenesisSpec:
 
 
 def _with_untrusted_role(spec: GenesisSpec, stream: Stream) -> GenesisSpec:
-    """Stop trusting the claims of the licensor ("pvara") or of the exchanges ("vasp"), on any
+    """Stop trusting the claims of the licensor or of the exchanges, on any
     topic. Banks still make the claims that deals need."""
-    untrusted = stream.pick(("pvara", "vasp"))
+    untrusted = stream.pick((LICENSOR, EXCHANGE))
     topics = {
         entry.topic: tuple(role for role in entry.issuers if role != untrusted)
         for entry in CLAIM_TOPICS

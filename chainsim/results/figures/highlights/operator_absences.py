@@ -15,6 +15,7 @@ from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.highlights import OperatorAbsence
 from chainsim.results.values.money.obligations import BREACHES
+from nodes.ledger.values.records import CENTRAL_BANK
 from scenarios.values.client_ids import party_of
 
 
@@ -23,7 +24,7 @@ def awaited_absences(requests: Requests, table: SettlementTable) -> Iterator[Ope
     end_us = requests.service.length_us
     for client in requests.absences:
         party = table.parties.get(party_of(client))
-        if party is None or party.role != "sbp":
+        if party is None or party.role != CENTRAL_BANK:
             continue
         for from_us, until_us in requests.away[client]:
             absence = OperatorAbsence(party.id, from_us, min(until_us, end_us), until_us < end_us)
