@@ -24,7 +24,9 @@ from consensus.declaring.lookup import without_users_code
 from scenarios import loader
 from scenarios.errors import ScenarioErrors
 from scenarios.files.summary import Report
+from scenarios.loading.reading.by_hand import as_texts
 from scenarios.schema import Scenario
+from scenarios.syntax.changes import Overrides
 from scenarios.syntax.toml_writer import to_toml
 from scenarios.user_code.users_code import withheld_code
 
@@ -37,7 +39,7 @@ type Source = str | os.PathLike[str] | Mapping[str, object] | Scenario
 
 def load(
     source: Source,
-    overrides: Iterable[str] = (),
+    overrides: Overrides = (),
     seed: int | None = None,
     *,
     command: str | None = None,
@@ -61,7 +63,7 @@ def load(
     command_setting = [] if command is None else [commands.setting(command)]
     to_end = to_run and not is_watched
     try:
-        changes = [*command_setting, *commands.resolved(overrides)]
+        changes = [*command_setting, *commands.resolved(as_texts(overrides))]
         scenario = _load_source(
             source,
             stored=stored,

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from scenarios.files.summary import FileSummary
     from scenarios.loader import OnMigration
     from scenarios.schema import Scenario
+    from scenarios.syntax.changes import Overrides
 
 type Imports = Literal["unless-stored", "if-named", "optional"]
 """When the Python code of a scenario is imported, in a command that isn't in ``group.RUN_CODE``.
@@ -39,7 +40,7 @@ type Imports = Literal["unless-stored", "if-named", "optional"]
 
 def load(
     argument: str,
-    overrides: Iterable[str] = (),
+    overrides: Overrides = (),
     seed: int | None = None,
     *,
     to_run: bool = False,

@@ -23,6 +23,7 @@ from scenarios.plan.node_names import NodeNames
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.support.short_lists import join_capped
+from scenarios.syntax.changes import Changes, Overrides
 from scenarios.syntax.conversion import entries
 from scenarios.syntax.overrides import Setting, parse_setting, quote_override
 from scenarios.syntax.raw import array_at, tables
@@ -79,6 +80,19 @@ def with_options(
         if parse_setting(override).field in ("validators", "faults", "calendar.start"):
             place = index + 1
     return (*overrides[:place], *added, *overrides[place:])
+
+
+def as_texts(overrides: Overrides) -> tuple[str, ...]:
+    """The changes as overrides."""
+    changes = Changes.of(overrides)
+    load = {RATE: changes.load.rate, DURATION: changes.load.duration}
+    load[STAGE] = ",".join(changes.load.stages) or None
+    sizes = [] if changes.validators is None else [str(changes.validators)]
+    return (
+        *(f"{option}={value}" for option, value in load.items() if value is not None),
+        *with_options([it.text for it in changes.all_settings()], sizes, changes.faults),
+        *(f"{LIMIT}={text}" for text in changes.limits),
+    )
 
 
 def as_option(override: str) -> str:
