@@ -35,11 +35,17 @@ class Setting(NamedTuple):
     """The path without needless quotes, to compare with the name of a field."""
 
 
-@lru_cache(4096)  # Commands that make many runs parse the same settings again for each.
 def parse_setting(text: str) -> Setting:
     """Split a setting. ``apply`` reports one that is malformed."""
     path, _, value = (part.strip() for part in text.partition("="))
-    return Setting(text, path, value, _NEEDLESS_QUOTES.sub(r"\2", path).removeprefix("."))
+    return setting_of(path, value)._replace(text=text)
+
+
+@lru_cache(4096)  # The runs of a study then share their equal settings.
+def setting_of(path: str, value: str) -> Setting:
+    """The setting that gives ``path`` a value, which is written as for ``--set``."""
+    field = _NEEDLESS_QUOTES.sub(r"\2", path.strip()).removeprefix(".")
+    return Setting(f"{path}={value}", path.strip(), value.strip(), field)
 
 
 def parse_path(path: str) -> tuple[Step, ...] | None:
