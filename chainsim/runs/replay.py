@@ -77,6 +77,13 @@ class RecordedCheck(msgspec.Struct, frozen=True):
     judged: bool = True
 
 
+class RecordedService(msgspec.Struct, frozen=True):
+    """The service in a recorded summary."""
+
+    probe: dict[str, object] | None = None
+    """Set if a second run measured the uptime."""
+
+
 class Recorded(msgspec.Struct, frozen=True):
     """The fields of ``summary.json`` that a replay needs."""
 
@@ -95,6 +102,7 @@ class Recorded(msgspec.Struct, frozen=True):
     """Set if the protocol ran alone."""
     code: dict[str, str] = {}
     virtual_time_us: int | None = None
+    service: RecordedService = RecordedService()
 
     @property
     def cut_us(self) -> int | None:
@@ -263,10 +271,12 @@ def replay(
     """
     scenario, recorded = with_recorded_settings(scenario, folder), read_recorded_summary(folder)
     code = compare_code(scenario, recorded.code if recorded else {})
-    # The verdict and the stored tables depend on the scenario's own follow-ups. They are compared
-    # only if this version of chainsim wrote them.
+    # The verdict and the stored tables depend on the scenario's own follow-ups, and the stored
+    # outages on the probe. They are compared only if this version of chainsim wrote them.
     if compares_results and recorded is not None and not recorded.by_another:
         needs |= for_scenario(scenario)
+        if recorded.service.probe is not None:
+            needs |= {"service"}
     recorder = Recorder()
     if listen is not None:
         listen(recorder)
