@@ -14,7 +14,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.api.run_outcome import Outcome
 from chainsim.explore.sweep.executors import OnFallback, workers
 from chainsim.report.drawing.templates import environment

@@ -17,7 +17,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.api.findings import Observer, Saver, keep_regression
 from chainsim.api.loading import adapt_for_full_runs, load
 from chainsim.api.sweep_plan import Plan, job_for

@@ -8,7 +8,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.benchmark.measure import BenchmarkFailed, BenchRow
 from chainsim.support.system import own_python
 from chainsim.support.text.json_input import decode_json

@@ -11,7 +11,7 @@ from typing import Any
 
 import msgspec
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.support.text.json_input import decode_json, with_plain_integers
 from nodes.ledger.genesis import Genesis
 from scenarios.errors import escape_unprintable, join

@@ -19,7 +19,7 @@ from typing import Annotated, Final
 
 import msgspec
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.processes import log
 from chainsim.processes.certificates import MAX_KEYS, PeerRejected, ProvenPeer
 from consensus.crypto import Signer, is_weak_key

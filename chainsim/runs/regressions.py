@@ -7,7 +7,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Final
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.support.output_files import write_file
 from chainsim.users_protocols.external import hash_seed
 from scenarios.loader import brief_toml

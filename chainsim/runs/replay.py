@@ -13,7 +13,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.chain.comparison import database_difference
 from chainsim.chain.database import Unreadable
 from chainsim.checks.suite import ON_REQUEST, RANKS

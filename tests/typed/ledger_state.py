@@ -7,13 +7,13 @@ unused, and ``make lint`` fails.
 from datetime import date
 from typing import assert_type
 
-from nodes.ledger.context import BlockScope, Probe, TxContext
+from nodes.ledger.context import BlockScope, ProbeContext, TxContext
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store.kinds import BACKS, BALANCE, DAY, FX, PARTY, PRICE, Entries
 from nodes.ledger.values.records import Balance, Day, FxFix, Party
 
 
-def reads_have_the_declared_type(ctx: TxContext, block: BlockScope, probe: Probe) -> None:
+def reads_have_the_declared_type(ctx: TxContext, block: BlockScope, probe: ProbeContext) -> None:
     assert_type(ctx.get((BACKS, "motorway")), str | None)
     assert_type(ctx.get((FX, "EUR", "2021-03-03")), FxFix | None)
     assert_type(ctx.existing((BALANCE, "ali/main", "PKR")), Balance)

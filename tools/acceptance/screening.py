@@ -21,7 +21,7 @@ from chainsim.runs.paired_runs.child_processes import Forks
 from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.screening.estimates import Undisturbed
 from chainsim.studies.stress.screening.market import Market
-from chainsim.studies.stress.screening.probe import Probe
+from chainsim.studies.stress.screening.probe import FaultProbe
 from chainsim.studies.stress.screening.refusals import pace_under_light_load
 from chainsim.studies.stress.screening.rows import fresh_markets
 from chainsim.support.stopping import checkpoint
@@ -186,7 +186,7 @@ def both_paths(seed: int, *, has_credit: bool) -> tuple[str, list[tuple[Money, M
     of twelve outages."""
     scenario = chainsim.load(busy_market(seed, has_credit=has_credit))
     setup = build(undisturbed(scenario))
-    probe = Probe(setup)
+    probe = FaultProbe(setup)
     pace = pace_under_light_load(setup, probe.health())
     baseline = Undisturbed(setup, pace)
     path = next(fresh_markets(setup, pace, baseline))

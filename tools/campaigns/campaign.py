@@ -15,7 +15,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Mutant, Planted
 from chainsim.explore.sweep.journal import base_text

@@ -10,7 +10,7 @@ from typing import Final
 import msgspec
 import rich_click as click
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.cli.common import options, output
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_kinds import OutputKind, matching, refuse_replacing, write_output

@@ -14,7 +14,7 @@ from functools import partial
 from hashlib import sha256
 from pathlib import Path
 
-from chainsim import __version__
+from chainsim._version import __version__
 from tools.commit import commit
 from tools.journal import Journal, Step, source_digest
 from tools.mutation.measure import FALLBACK_OF, SWEEPS_OF, Result, explore, isolated, probe, turns

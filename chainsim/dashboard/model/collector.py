@@ -11,7 +11,7 @@ from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.margin import Margin, quorum_margin
 from chainsim.dashboard.model.market.reader import MarketReader
 from chainsim.dashboard.model.money import LedgerStatus, ledger_status
-from chainsim.dashboard.model.probe import Probe
+from chainsim.dashboard.model.probe import NetworkProbe
 from chainsim.dashboard.model.readings import Reading
 from chainsim.results.figures.highlights.fault_lines import fault_periods
 from chainsim.results.figures.money.shortfalls import shortfalls_of
@@ -37,7 +37,7 @@ class Collector:
         self._shortfalls: tuple[Shortfall, ...] = ()
         self._shortfalls_key: object = None
 
-    def margin(self, run: LiveRun, probe: Probe) -> Margin:
+    def margin(self, run: LiveRun, probe: NetworkProbe) -> Margin:
         """The number of further failures of honest validators that the quorum can survive."""
         reach = run.voting.reach_at(run.now_us)
         unreliable_ids = [node.id for node in probe.nodes if node.byzantine or node.diverged]

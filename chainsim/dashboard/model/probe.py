@@ -44,7 +44,7 @@ class NodeProbe(msgspec.Struct, frozen=True, kw_only=True):
     """The city of the validator's standby site while it is there; otherwise empty."""
 
 
-class Probe(msgspec.Struct, frozen=True):
+class NetworkProbe(msgspec.Struct, frozen=True):
     """A snapshot of all validators and the links between them."""
 
     nodes: tuple[NodeProbe, ...]
@@ -61,11 +61,11 @@ class Probe(msgspec.Struct, frozen=True):
     """The forgeries that validators have rejected so far, by reason."""
 
 
-def take_probe(world: World) -> Probe:
+def take_probe(world: World) -> NetworkProbe:
     """Takes a snapshot of the world's validators and links."""
     sent, causes = world.traffic()
     ranked = sorted(causes.items(), key=lambda item: (-item[1], item[0]))
-    return Probe(
+    return NetworkProbe(
         tuple(_probe_node(world, host) for host in world.validators),
         tuple(_links_from(world, host) for host in world.validators),
         sent,

@@ -32,7 +32,7 @@ from chainsim.dashboard.model.market.parties import Party, rank, with_tokens
 from chainsim.dashboard.model.market.prices import PriceBoard
 from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.money import LedgerStatus
-from chainsim.dashboard.model.probe import NodeProbe, Probe
+from chainsim.dashboard.model.probe import NetworkProbe, NodeProbe
 from chainsim.dashboard.model.programme import Register
 from chainsim.dashboard.model.prompt import Prompt
 from chainsim.dashboard.model.readings import Reading
@@ -105,7 +105,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The scenario with the faults that the user has added."""
     model: ViewModel
     lanes: LaneLog
-    probe: Probe
+    probe: NetworkProbe
     """A snapshot of the validators and of the links between them."""
     unable: dict[NodeId, Inability | None]
     """For each node, the reason why it couldn't vote even if all its links worked."""

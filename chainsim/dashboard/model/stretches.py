@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.dashboard.model.lanes import LaneLog, LaneState, Mark, Stretch
-from chainsim.dashboard.model.probe import Probe
+from chainsim.dashboard.model.probe import NetworkProbe
 from chainsim.report.wording.network.faults import EVENTS
 from chainsim.report.wording.summary.lanes import ABSENCES
 from chainsim.results.history.run_history import History
@@ -39,7 +39,7 @@ NodeStretch = tuple[NodeId, Stretch]
 
 
 def state_periods(
-    log: LaneLog, voters: Voters, probe: Probe, faults: Sequence[Fault], fork: Fork | None
+    log: LaneLog, voters: Voters, probe: NetworkProbe, faults: Sequence[Fault], fork: Fork | None
 ) -> dict[NodeId, list[Stretch]]:
     """Maps each node to its stretches, which may overlap. Members of the validator set for which no
     node runs are included.
@@ -83,7 +83,9 @@ def _non_member_periods(voters: Voters, nodes: Sequence[NodeId]) -> Iterator[Nod
         former.update(validators.members)
 
 
-def _under_faults(history: History, probe: Probe, faults: Sequence[Fault]) -> Iterator[NodeStretch]:
+def _under_faults(
+    history: History, probe: NetworkProbe, faults: Sequence[Fault]
+) -> Iterator[NodeStretch]:
     """Yields the times of the faults that leave a validator running and connected."""
     nodes = {node.id: node for node in probe.nodes}
     for line in history.faults:

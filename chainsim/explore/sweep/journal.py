@@ -18,7 +18,7 @@ from typing import Final, Literal
 import msgspec
 from msgspec.structs import replace
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.explore.sweep.chunks import CHUNK, Chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal_file import NAME, JournalFile

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.ledger_run import run_on_ledger
 from chainsim.explore.sweep.outcome import DETAIL, SEVERITY, Outcome, fault_kinds, run_scenario

@@ -8,7 +8,7 @@ validator lacks.
 from pathlib import Path
 from typing import Final
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.chain.rows import balance_rows
 from chainsim.chain.walk import Walk
 from chainsim.chain.writer import replace_balances, write_chain

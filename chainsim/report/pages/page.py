@@ -26,7 +26,7 @@ from bokeh.document import Document
 from bokeh.resources import Resources
 from markupsafe import Markup
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.report.comparison import differences
 from chainsim.report.comparison.differences import Comparison
 from chainsim.report.drawing.curve import curve_figure

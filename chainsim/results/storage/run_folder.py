@@ -11,7 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import to_valid_unicode
 from scenarios.errors import typo_hint

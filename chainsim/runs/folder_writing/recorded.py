@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.results.figures.highlights.collect import highlights_of
 from chainsim.results.figures.highlights.fault_lines import fault_lines
 from chainsim.results.figures.money.market import settlement

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import msgspec
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.chain.origin import build_origin
 from chainsim.chain.writer import write_chain, write_empty_chain, write_table
 from chainsim.results.figures.run_result import RunResult

@@ -237,7 +237,7 @@ def probe_scenario(
     return loader.load_text(loader.resolved_toml(probe))
 
 
-class _Probe(Setup):
+class _FailoverProbe(Setup):
     """A simulation without checks, for timing a leader failure; validators share execution."""
 
     def __init__(self, scenario: Scenario, recorder: Recorder) -> None:
@@ -270,7 +270,7 @@ def measure_failover_gap(probe: Scenario, max_messages: int, progress: OnProgres
     recorder = Recorder()
     recorder.subscribe(Result, lambda record: results.append(record.at_us))
     recorder.subscribe(Reached, on_milestone)
-    setup = _Probe(probe, recorder)
+    setup = _FailoverProbe(probe, recorder)
     world = setup.world
     world.enable_look_ahead()
 

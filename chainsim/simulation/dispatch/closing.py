@@ -20,7 +20,7 @@ from collections.abc import Collection, Mapping
 from typing import Final, Literal
 
 from chainsim.simulation.dispatch.states import QUEUED
-from chainsim.simulation.dispatch.steps import DispatchStep, Probe, Sender
+from chainsim.simulation.dispatch.steps import DispatchStep, ProbeStep, Sender
 from consensus.types import NodeId
 from nodes.ledger import transactions as tx
 from nodes.ledger.outcomes.deals import types_of
@@ -60,7 +60,7 @@ class Closing:
         self._active = dict.fromkeys(self._bids)
         """An ordered set of the dealers that may await a result, so that not all are scanned."""
         self._senders: Final = senders
-        self.probe: Probe | None = None
+        self.probe: ProbeStep | None = None
         """The probe that awaits its result."""
         self._extended_until_us = 0
         self.review_us = 0

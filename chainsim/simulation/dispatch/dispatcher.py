@@ -46,7 +46,7 @@ from chainsim.simulation.dispatch.patience import Patience
 from chainsim.simulation.dispatch.permissions import Permissions
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.response_times import ResponseTimes
-from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Probe, Queues, Sender
+from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, ProbeStep, Queues, Sender
 from chainsim.simulation.dispatch.stock_counts import StockCounts
 from chainsim.simulation.dispatch.verbs import Verbs
 from chainsim.simulation.dispatch.waiting import Waiting
@@ -237,7 +237,7 @@ class Dispatcher:
         elif alarm.timer == "deadline":
             self._verbs.deadlines.on_alarm(now_us)
         elif alarm.timer == "probe" and alarm.step is not None:
-            self._send(now_us, Probe(now_us, alarm.step))
+            self._send(now_us, ProbeStep(now_us, alarm.step))
         elif alarm.timer == "lockout" and alarm.step is not None:
             self._lockouts.on_alarm(alarm.step)
         elif alarm.timer == "catch-up":
@@ -378,7 +378,7 @@ class Dispatcher:
                 return None
             move = closing.next_move(now_us, is_free=is_free)
             if move == "probe" and not sender.wait_for_room(step):
-                closing.probe = Probe(now_us, step)
+                closing.probe = ProbeStep(now_us, step)
                 return closing.probe
             is_free = move == "close"
         # A client whose queue is full would reject the step, so the step waits here instead.
@@ -421,7 +421,7 @@ class Dispatcher:
                 self._patience.expect(now_us, client)
         planned_us = plan.at_us if plan.at_us < now_us else UNSET
         index = UNSET if step.index < 0 else step.index
-        is_probe = isinstance(step, Probe) or UNSET
+        is_probe = isinstance(step, ProbeStep) or UNSET
         offered = Offered(now_us, client, ticket, index, planned_us, step.waited_for, is_probe)
         if isinstance(step, CleanUp):
             offered = Offered(now_us, client, ticket, cleans_up=index)
@@ -449,7 +449,7 @@ class Dispatcher:
                 self._patience.expect(now_us, client)
             elif client in self._patience.offline:  # a late reply; the client is still away
                 self._absences.review_withheld()
-            if isinstance(step, Probe):
+            if isinstance(step, ProbeStep):
                 self._on_probed(now_us, step, code)
             elif step is not None and step.place is None:
                 self._day_end.unordered.pop(step, None)

@@ -173,7 +173,7 @@ class DispatchStep:
         return self.deal[0].released()
 
 
-class Probe(DispatchStep):
+class ProbeStep(DispatchStep):
     """An empty transaction (NOOP). A central bank sends one to test the network before it closes a
     sale. A verb sends one when a change of validators needs another block to take effect."""
 

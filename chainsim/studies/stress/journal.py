@@ -13,7 +13,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.explore.sweep.journal_file import NAME, JournalFile
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.outages.planned import Target

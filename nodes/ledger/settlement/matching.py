@@ -19,7 +19,7 @@ from nodes.ledger.compliance.conditions import (
     verified_account,
 )
 from nodes.ledger.compliance.halts import check_not_halted
-from nodes.ledger.context import BlockScope, Probe, TxContext
+from nodes.ledger.context import BlockScope, ProbeContext, TxContext
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement import dvp, queue
 from nodes.ledger.store.agenda import Blockers, level
@@ -75,7 +75,7 @@ def blockers(block: BlockScope, instruction: Instruction) -> Blockers:
     # Try to settle on a scratch context, which records each state entry that is read until the
     # refusal. The parties are checked first: their entries change less often than balances, so a
     # trade that they block is retried less often.
-    probe = Probe(block)
+    probe = ProbeContext(block)
     with suppress(Refused):
         for lot in instruction.legs:
             source, target = queue.check_payable(probe, lot)

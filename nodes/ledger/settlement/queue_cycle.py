@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from nodes.ledger.context import BlockScope, Probe, TxContext
+from nodes.ledger.context import BlockScope, ProbeContext, TxContext
 from nodes.ledger.queues import netting
 from nodes.ledger.queues.payment_lines import Holding
 from nodes.ledger.settlement import matching, queue
@@ -99,7 +99,7 @@ def _permitted(block: BlockScope, agenda: Agenda, payments: list[Payment]) -> li
         if payer in blocked:
             continue
         # The probe notes which entries the check reads; a change to any wakes the payment.
-        probe = Probe(block)
+        probe = ProbeContext(block)
         try:
             queue.check_payable(probe, payment.lot)
         except Refused:

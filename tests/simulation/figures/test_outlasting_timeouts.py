@@ -6,7 +6,7 @@ from chainsim.cli import main
 from chainsim.dashboard.app import App
 from chainsim.runs.build import build
 from chainsim.runs.follow_ups.baseline import undisturbed
-from chainsim.studies.stress.screening.probe import Probe
+from chainsim.studies.stress.screening.probe import FaultProbe
 from scenarios.loader import load_text
 from tests.simulation.figures.service_runs import SECOND, run
 from tests.unit.dashboard.support import cause, live, screen, until
@@ -109,7 +109,7 @@ def test_the_dashboard_names_the_time_out_before_it_expires():
 
 def test_screening_takes_the_worst_leader_and_starts_the_timers_at_the_first_step():
     scenario = load_text(MARKET, "standby")
-    schedule = Probe(build(undisturbed(scenario))).schedule(scenario.faults)
+    schedule = FaultProbe(build(undisturbed(scenario))).schedule(scenario.faults)
     assert round(schedule.longest_halt_us(scenario.duration) / SECOND) == 136
 
 

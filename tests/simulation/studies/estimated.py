@@ -4,12 +4,12 @@ from chainsim.runs.build import build
 from chainsim.runs.follow_ups.baseline import undisturbed
 from chainsim.studies.stress.screening.estimates import Undisturbed
 from chainsim.studies.stress.screening.market import Market
-from chainsim.studies.stress.screening.probe import Probe
+from chainsim.studies.stress.screening.probe import FaultProbe
 
 
 def estimate(scenario):
     setup = build(undisturbed(scenario))
-    probe = Probe(setup)
+    probe = FaultProbe(setup)
     pace = probe.health().pace
     market = Market(setup, pace)
     market.run(scenario.faults[0].at)

@@ -10,7 +10,7 @@ from chainsim.runs.follow_ups.baseline import undisturbed
 from chainsim.studies.stress.screening.estimates import Undisturbed
 from chainsim.studies.stress.screening.market import Market
 from chainsim.studies.stress.screening.net_debits import NetDebits
-from chainsim.studies.stress.screening.probe import Probe
+from chainsim.studies.stress.screening.probe import FaultProbe
 from chainsim.studies.stress.screening.punctual import Punctual
 from chainsim.studies.stress.screening.rows import fresh_markets
 from nodes.ledger.plain_payments import PlainPayments
@@ -37,7 +37,7 @@ deadline = "15s"
 @cache
 def network():
     scenario = load(DAY)
-    probe = Probe(build(undisturbed(scenario)))
+    probe = FaultProbe(build(undisturbed(scenario)))
     return probe.health().pace, probe.schedule(scenario.faults)
 
 

@@ -19,7 +19,7 @@ from chainsim.runs.follow_ups.baseline import undisturbed
 from chainsim.runs.paired_runs.child_processes import Forks
 from chainsim.studies.stress.outages.variants import Variants
 from chainsim.studies.stress.screening import estimates, rows
-from chainsim.studies.stress.screening.probe import Probe
+from chainsim.studies.stress.screening.probe import FaultProbe
 from chainsim.support.exit_codes import Refused
 from scenarios.loading.converting.moved_outages import with_moved_outages
 from tests.cases import sized
@@ -124,7 +124,7 @@ def test_auctions_loans_and_coupons_cost_the_same_as_in_a_full_run(protocol, kin
 def test_the_schedule_includes_the_slow_recovery_of_besu():
     def recovery_us(*settings):
         scenario = load(DAY, ["faults[0].node=city:north", "faults[0].for=20m", *settings])
-        schedule = Probe(build(undisturbed(scenario))).schedule(scenario.faults)
+        schedule = FaultProbe(build(undisturbed(scenario))).schedule(scenario.faults)
         return schedule.served_from("a", 601 * MINUTE_US) - 620 * MINUTE_US
 
     assert 0 < recovery_us() < MINUTE_US

@@ -152,7 +152,7 @@ def test_a_declaration_imported_without_its_replica_is_that_of_the_replica(name:
 def test_the_pytest_plugin_imports_nothing_of_the_simulator(tmp_path: Path) -> None:
     modules = modules_after("import chainsim.pytest_plugin", folder=tmp_path)
     own = within(modules, ("chainsim", "consensus", "nodes", "scenarios"))
-    assert own == ["chainsim", "chainsim._packages", "chainsim.pytest_plugin"]
+    assert own == ["chainsim", "chainsim._packages", "chainsim._version", "chainsim.pytest_plugin"]
 
 
 def test_every_unwanted_module_of_the_project_exists() -> None:

@@ -311,7 +311,9 @@ def test_importing_the_plugin_loads_none_of_the_other_packages() -> None:
     """
     command = [sys.executable, "-c", code]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
-    assert set(done.stdout.split()) == {"chainsim._packages", "chainsim.pytest_plugin"}
+    assert set(done.stdout.split()) == {
+        f"chainsim.{name}" for name in ("_packages", "_version", "pytest_plugin")
+    }
 
 
 BLIP = """

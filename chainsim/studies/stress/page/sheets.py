@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 from markupsafe import Markup
 
-from chainsim import __version__
+from chainsim._version import __version__
 from chainsim.report.drawing.curve import curve_figure
 from chainsim.report.drawing.templates import environment
 from chainsim.report.wording.outcome.recovery import Recovery

@@ -15,7 +15,7 @@ For example, the leader is down from 10:00 to 11:00. The starts and ends of faul
    that the clients are unserved from 10:00:00 to 10:00:02.
 
 A *halt* is a period in which the network serves no client at all. Some faults can't be shortened,
-such as those that cause a lasting halt; ``Probe.schedule`` explains these cases.
+such as those that cause a lasting halt; ``FaultProbe.schedule`` explains these cases.
 """
 
 from bisect import bisect_right
@@ -75,7 +75,7 @@ class CompleteWorld(World):
     """
 
 
-class Probe:
+class FaultProbe:
     """Measures the effect of faults on the network of one scenario.
 
     Runs are cached. The same outage at 10:00 and at 14:00 is simulated only once.

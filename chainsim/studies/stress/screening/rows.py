@@ -32,7 +32,7 @@ from chainsim.studies.stress.screening.fast_estimates import FastEstimates
 from chainsim.studies.stress.screening.fast_market import FastMarket
 from chainsim.studies.stress.screening.market import Market
 from chainsim.studies.stress.screening.plain_plan import plain_payments
-from chainsim.studies.stress.screening.probe import CompleteWorld, Probe
+from chainsim.studies.stress.screening.probe import CompleteWorld, FaultProbe
 from chainsim.studies.stress.screening.races import Races
 from chainsim.studies.stress.screening.refusals import (
     NeedsFullRuns,
@@ -79,7 +79,7 @@ class Screening:
     def __init__(self, scenario: Scenario) -> None:
         with gc_disabled():
             self.setup: Final = Simulation(undisturbed(scenario), Recorder(), world=CompleteWorld)
-            self.probe: Final = Probe(self.setup)
+            self.probe: Final = FaultProbe(self.setup)
             self._refusal: NotScreenable | None = None
             try:
                 if obstacle := screening_obstacle(scenario):
