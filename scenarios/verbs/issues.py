@@ -34,7 +34,7 @@ from scenarios.values.units import show_duration
 from scenarios.verbs.cash_accounts import CashAccounts
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part, authority
-from scenarios.verbs.planned_terms import PlannedTerms
+from scenarios.verbs.planned_terms import PlannedTerms, no_price_message
 from scenarios.verbs.prices import MAX_COMMODITY_PRICE, in_e4, stated_price_e4
 from scenarios.verbs.reports import Reports
 from scenarios.verbs.spec import Need, Verb, VerbError
@@ -399,5 +399,6 @@ class Issues:
         if by_rate:
             return in_e4(quote, field, -100, 100)
         price_e4 = self._price_e4(verb, series, at_us)
-        assert price_e4 is not None, "debt always has a price"
+        if price_e4 is None:  # Only governed debt can lack a price.
+            raise VerbError("price", no_price_message(series, "`price`"))
         return price_e4

@@ -9,6 +9,9 @@ they succeed, unless the scenario expects a refusal, and ``series_timeline`` app
 A deal has the terms of the moment at which it is agreed, even if it settles later. The calendar has
 all holidays from the start, since the ledger adds none that would move a past record date.
 
+A *governed* series names a contract, whose code may change what the series is worth. A plan can't
+know how, so a deal in such a series has no price by default until a fixing has set one.
+
 Before version 13 of the ledger's rules, plans used only the series' own price and the fixings of
 commodities. Stored runs must keep those prices, so ``fixings`` still predicts them.
 """
@@ -48,6 +51,14 @@ def sets_quote(verb: Verb) -> bool:
     return is_quoted and bool(verb.fix or verb.issue)
 
 
+def no_price_message(series: Series, fields: str) -> str:
+    """The error for a deal in a governed series that has had no fixing. ``fields`` names those with
+    which the deal can state its price, if it has any."""
+    problem = f"the contract {series.contract} governs {series.id}, so its price is unknown"
+    fixing = f'first set one with a step {{ fix = "{series.id}", price = PRICE }}'
+    return f"{problem}; state {fields}, or {fixing}" if fields else f"{problem}; {fixing}"
+
+
 class PlannedTerms:
     """The terms, prices and rates that follow from the workloads and the known verbs.
 
@@ -83,7 +94,14 @@ class PlannedTerms:
         return self._timeline(series).at(moment).series or series
 
     def price_e4(self, series: Series, moment: Moment, day: datetime.date) -> PriceE4 | None:
-        """The current price for delivery on ``day``; None for a commodity that has no price."""
+        """The price of a deal that states none, for delivery on ``day``. It is None for a
+        commodity that has no price, and for a governed series before its first fixing."""
+        if series.contract and not self._timeline(series).at(moment).has_fixing:
+            return None
+        return self.valuation_e4(series, moment, day)
+
+    def valuation_e4(self, series: Series, moment: Moment, day: datetime.date) -> PriceE4 | None:
+        """The current price on ``day``, as reports have it; None for a commodity without one."""
         if not self.follows_market(series, moment.sent_us):
             return self.fixings.usual_e4(series, moment.due_us)
         quote = self._quote(series, moment)

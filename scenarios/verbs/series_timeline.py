@@ -52,6 +52,8 @@ class Standing(NamedTuple):
     may start with different prices."""
     is_fixed: bool = False
     """Whether the verb ``fix`` has priced the series, which overrides the daily fixings."""
+    has_fixing: bool = False
+    """Whether any fixing has priced the series: that of a verb, a script or another workload."""
 
 
 class SeriesTimeline:
@@ -94,7 +96,8 @@ class SeriesTimeline:
         moment, defined, cause = self._events[len(self._standings)]
         if not self._standings:
             self._prices = opening_prices(self._surroundings)
-        *_, quote, is_fixed = self._standings[-1] if self._standings else Standing(moment)
+        before = self._standings[-1] if self._standings else Standing(moment)
+        quote, is_fixed, has_fixing = before.quote, before.is_fixed, before.has_fixing
         prices, series = self._prices, self._prices.series[defined.id]
         prices.today = self._surroundings.date_at(moment.sent_us)
         current = quote or prices.opening_quote(series.id)
@@ -112,7 +115,9 @@ class SeriesTimeline:
         for body in bodies:
             if prices.note(body) == priced_name(series):
                 quote = prices.quote(series.id)
-        self._standings.append(Standing(moment, prices.series[series.id], quote, is_fixed))
+                has_fixing = has_fixing or isinstance(body, tx.PriceFixing)
+        in_force = prices.series[series.id]
+        self._standings.append(Standing(moment, in_force, quote, is_fixed, has_fixing))
 
     def _may_succeed(self, step: PricingStep) -> bool:
         """Whether the ledger can accept a transaction. A step that accepts any result may be

@@ -14,6 +14,7 @@ from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.derived_ids import account_id, fitted_id
 from scenarios.values.units import Duration, Price, UnitError, ten_thousandths
 from scenarios.verbs.planned_rates import Moment
+from scenarios.verbs.planned_terms import no_price_message
 from scenarios.verbs.price_day import with_price_day
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
@@ -105,7 +106,7 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
                 # The price is for the day of the acceptance, which decides who gets a coupon.
                 price_day = surroundings.date_at(at_us + self.step)
                 price_e4 = terms.price_e4(series, Moment.at(at_us), price_day)
-                if price_e4 is None:  # A commodity trades only once it has a price.
+                if price_e4 is None:  # A series trades only once it has a price.
                     continue
                 cost = terms.cost(series, Moment.at(at_us), face, price_e4, price_day)
                 cash = self._cash_near(cost, face, stream)
@@ -199,8 +200,11 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
         if min(low, high) <= 0 or (low > high and not is_current):
             yield ScenarioError("highest", "`lowest` must be above zero and no more than `highest`")
         series = context.series(self.series)
-        if is_current and series and series.metal:
+        if is_current and series and (series.metal or series.contract):
             terms = planner_after(context, len(context.workloads)).terms
             if terms.price_e4(series, Moment.at(context.duration_us), series.issue_date) is None:
                 problem = f"{series.id} has no price; give the series a `price`"
+                if series.contract:
+                    fields = "" if series.metal else "`lowest` and `highest`"
+                    problem = no_price_message(series, fields)
                 yield ScenarioError("series", problem)

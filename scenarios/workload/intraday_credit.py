@@ -226,7 +226,7 @@ class _Planner:
             return PER_100_E4
         # Take the price that a sale at this time gets, so that a `fix` at 00:00 counts on its day.
         moment = self._terms.moment_of_verb(start_us)
-        price_e4 = self._terms.price_e4(self._definitions[series].series, moment, day)
+        price_e4 = self._terms.valuation_e4(self._definitions[series].series, moment, day)
         assert price_e4 is not None, "only a commodity can lack a price"
         # An extreme yield can give a value at which the ledger would refuse the terms or the draws.
         return min(max(round_half_up(Fraction(price_e4)), 1), MAX_PRICE * UNIT_E4)

@@ -25,6 +25,7 @@ from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.money import parse_amount
 from scenarios.values.units import Duration, Money, Price, Time, UnitError, ten_thousandths
 from scenarios.verbs.planned_rates import Moment
+from scenarios.verbs.planned_terms import no_price_message
 from scenarios.verbs.surroundings import PricingStep
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
@@ -102,7 +103,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         return self.price is None and context.genesis.rules.market_prices
 
     def _price_e4(self, context: Context) -> int | None:
-        """The offer's price; None if it states none, and its commodity has none at ``start``."""
+        """The offer's price; None if it states none, and its series has none at ``start``."""
         from scenarios.verbs.series_timeline import offer_price_e4
 
         if not self._takes_current_price(context):
@@ -233,8 +234,12 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         errors = list(self._field_problems(context))
         yield from errors
         series = context.series(self.series)
-        if not errors and series and series.metal and self._price_e4(context) is None:
-            yield ScenarioError("price", f"{series.id} has no price at `start`; state one")
+        may_lack_price = not errors and series and (series.metal or series.contract)
+        if series and may_lack_price and self._price_e4(context) is None:
+            problem = f"{series.id} has no price at `start`; state one"
+            if series.contract:
+                problem = no_price_message(series, "`price`")
+            yield ScenarioError("price", problem)
 
     def _field_problems(self, context: Context) -> Iterator[ScenarioError]:
         """The problems that show without the current price, which depends on valid offers."""

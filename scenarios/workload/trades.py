@@ -30,6 +30,7 @@ from scenarios.values.derived_ids import fitted_id
 from scenarios.values.units import Duration
 from scenarios.verbs.names import Names
 from scenarios.verbs.planned_rates import Moment
+from scenarios.verbs.planned_terms import no_price_message
 from scenarios.verbs.price_day import with_price_day
 from scenarios.verbs.spec import DEADLINE_US, VerbError
 from scenarios.workload.base import Context, Ordering, Submission
@@ -140,7 +141,10 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
             who = "banks, licensed exchanges or their investors"
             yield ScenarioError("", f"trades need at least two {who}, each with an account")
         if not _has_priced_series(context):
-            yield ScenarioError("", "trades need a bond, a bill, or a commodity with a `price`")
+            problem = "trades need a bond, a bill, or a commodity with a `price`"
+            if governed := [series for series in context.genesis.series if series.contract]:
+                problem = no_price_message(governed[0], "")
+            yield ScenarioError("", problem)
 
 
 def _market_before(context: Context) -> _Market:
@@ -246,14 +250,15 @@ class _Market:
         return names.home(party, at_us - MOVE_US) != names.custody(party, known).home
 
     def _is_tradable(self, series: Series, day: datetime.date, at_us: int) -> bool:
-        """Whether a series can be traded on ``day``: a commodity once it has a price, and debt
+        """Whether a series can be traded on ``day``: once it has a price, and if it is debt,
         until it matures."""
         if self._tradable_on.get(series.id) == day:
             return True
-        if series.metal:
-            is_tradable = self._terms.price_e4(series, Moment.at(at_us), day) is not None
-        else:
+        is_tradable = True
+        if not series.metal:
             is_tradable = day < min(series.maturity_date, redemption_day(series, self._days.closed))
+        if is_tradable and (series.metal or series.contract):
+            is_tradable = self._terms.price_e4(series, Moment.at(at_us), day) is not None
         if is_tradable:
             self._tradable_on[series.id] = day
         return is_tradable
@@ -322,13 +327,14 @@ def _has_priced_series(context: Context) -> bool:
     """Whether any series that may be traded has a price by the end of the run."""
     traded = set(_traded_series(context))
     candidates = [series for series in context.genesis.series if series.id in traded]
-    if any(not series.metal or series.id in context.prices for series in candidates):
+    ungoverned = (series for series in candidates if not series.contract)
+    if any(not series.metal or series.id in context.prices for series in ungoverned):
         return True
     terms, end = (
         planner_after(context, len(context.workloads)).terms,
         Moment.at(context.duration_us),
     )
-    return any(terms.price_e4(series, end, datetime.date.min) for series in candidates)
+    return any(terms.price_e4(series, end, series.issue_date) for series in candidates)
 
 
 def _planned_changes(context: Context) -> Iterator[tuple[int, Holding, int]]:
