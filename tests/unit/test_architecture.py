@@ -7,7 +7,8 @@ from collections.abc import Iterator
 import pytest
 
 from chainsim.checks.suite import CheckSuite
-from chainsim.runs import build, play
+from chainsim.runs import build
+from chainsim.runs.assembly import checked_setup
 from consensus.declaring.external import Packet
 from consensus.declaring.lookup import PROTOCOLS, declaration_of
 from scenarios.loader import load_text
@@ -108,7 +109,9 @@ def test_the_digest_is_the_same_if_liveness_is_the_only_check(
 ) -> None:
     scenario = load_text(CRASH, overrides=[f"consensus.protocol={protocol}"])
     with_all = build.build(scenario).run()
-    monkeypatch.setattr(play, "CheckSuite", lambda context, _: CheckSuite(context, ["liveness"]))
+    monkeypatch.setattr(
+        checked_setup, "CheckSuite", lambda context, _: CheckSuite(context, ["liveness"])
+    )
     with_one = build.build(scenario).run()
     assert (len(with_one.checks), with_one.digest) == (1, with_all.digest)
 

@@ -140,7 +140,7 @@ LATER_PRIMARY = (
 
 
 def test_a_fault_of_a_later_primary_costs_no_further_execution(monkeypatch):
-    monkeypatch.delattr(Play, "_dry_run")
+    monkeypatch.setattr(Play, "_dry_run", lambda *_: pytest.fail("it made a dry run"))
     run = live(small(LATER_PRIMARY))
     until(run, 100_000)
     execute(run, "pay 1 PKR from dealer-a to dealer-b", None)

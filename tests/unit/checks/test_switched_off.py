@@ -10,7 +10,7 @@ from chainsim.checks.context import CheckContext
 from chainsim.checks.suite import CHECKS, CheckSuite
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.runs import play
+from chainsim.runs.assembly import checked_setup
 from chainsim.simulation.patching import swapped
 from consensus.causes import Cause
 from consensus.common.state_transfer import StateTransfer
@@ -141,7 +141,7 @@ def without(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
         # The reconciliation reports any wrong posting that no other money check explains.
         return CheckSuite(context, [each for each in names if each not in (name, "settlements")])
 
-    monkeypatch.setattr(play, "CheckSuite", fewer)
+    monkeypatch.setattr(checked_setup, "CheckSuite", fewer)
 
 
 @pytest.mark.parametrize("name", sorted(ALONE))
