@@ -1,6 +1,6 @@
 """Collects a run's ``Story``: the facts from which the first sentences of its summary are written.
 
-``opening.py`` and ``cost.py`` choose and write those sentences. For example, from the run's outages
+The other modules here choose and write those sentences. For example, from the run's outages
 and its failed settlements they tell that the network was down and which payments failed.
 """
 

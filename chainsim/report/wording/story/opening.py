@@ -35,7 +35,7 @@ from chainsim.report.wording.outcome.steps import step_clauses
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.settlements.changes import gains_phrase
-from chainsim.report.wording.story import cost
+from chainsim.report.wording.story import explanations, orders, setback_clauses, setback_groups
 from chainsim.report.wording.story.facts import Story
 from chainsim.results.judging.outcome import outcome_of, time_lost_alone_us, untested_faults
 from chainsim.results.values.changes import Race
@@ -55,7 +55,7 @@ _FAILURES: Final = ("escaped", "overtaken", "failed", "late", "blocked", "open",
 def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
     """Returns the opening's clauses, in order. The rest of the summary checks their topics, so as
     not to repeat what the opening has said."""
-    required = [Phrase("default", clause) for clause in cost.defaults(story)]
+    required = [Phrase("default", clause) for clause in explanations.defaults(story)]
     if story.fork or story.is_cut_short or story.outcome.violated or not story.outcome.judged:
         required[:0] = [Phrase("alarm", clause) for clause in (*story.alarms, story.holdings)]
     if story.is_in_doubt:
@@ -110,7 +110,7 @@ def _with_race(phrases: list[Phrase], race: Phrase, lost_races: int, story: Stor
     A race always explains the changed balances. It explains the failed settlements too, unless
     these outnumber the ``lost_races``.
     """
-    failures = sum(setback.count for setback in cost.setbacks_in_column(story, "failed"))
+    failures = sum(setback.count for setback in setback_groups.setbacks_in_column(story, "failed"))
     explained = ("changed", "failed") if failures <= lost_races else ("changed",)
     phrases = [phrase for phrase in phrases if phrase.topic not in explained]
     position = sum(phrase.topic in _FAILURES for phrase in phrases)
@@ -167,27 +167,27 @@ def _loss_phrases(summary: RunSummary, story: Story, names: Names) -> list[Phras
         clause = (
             wording.escaped_phrase(money)
             if len(money.escapes) > 1
-            else next(cost.escape_clauses(story))
+            else next(orders.escape_clauses(story))
         )
         add(Phrase("escaped", clause), money.escapes)
     if has_unmeasured_overtaking(summary):
-        overtaking = next(cost.held_back_clauses(summary, names))
+        overtaking = next(orders.held_back_clauses(summary, names))
         losses.append((False, False, Phrase("overtaken", f"{OVERTAKEN}: {overtaking}")))
     topics = story.outcome.concerns
     is_only_default = wording.defaulted_phrase(money) and wording.is_only_default(money)
     if ("unpaid" in topics or "failed" in topics) and not is_only_default:
-        failures = cost.setbacks_in_column(story, "failed")
-        phrase = Phrase("failed", cost.explain_setbacks(story, failures), failures)
+        failures = setback_groups.setbacks_in_column(story, "failed")
+        phrase = Phrase("failed", explanations.explain_setbacks(story, failures), failures)
         if not phrase.text:
             total = Phrase("failed", wording.failed_or_blocked_phrase(summary.money))
-            phrase = cost.with_shared_cause(story, "failed", total)
+            phrase = explanations.with_shared_cause(story, "failed", total)
         add(phrase, [setback for setback in failures if not setback.is_rightly_blocked])
     if "late" in topics:
-        late = cost.setbacks_in_column(story, "late")
-        phrase = Phrase("late", cost.explain_setbacks(story, late), late)
+        late = setback_groups.setbacks_in_column(story, "late")
+        phrase = Phrase("late", explanations.explain_setbacks(story, late), late)
         if not phrase.text:
             total = Phrase("late", wording.late(summary.money))
-            phrase = cost.with_shared_cause(story, "late", total)
+            phrase = explanations.with_shared_cause(story, "late", total)
         add(phrase, late)
     losses.sort(key=lambda loss: loss[:2])
     if summary.effective_faults:
@@ -203,7 +203,7 @@ def _race_phrase(summary: RunSummary, races: Sequence[Race], names: Names) -> Ph
     race, *others = races
     winner, loser = names.party(race.winner), names.party(race.loser)
     words = f"{winner} got the last headroom in {race.series} instead of {loser}"
-    words += f", {cost.because_clause(names.in_cause(race.cause))}"
+    words += f", {setback_clauses.because_clause(names.in_cause(race.cause))}"
     if others:
         words += f"; {plural(len(others), 'other purchase')} lost such a race"
     return Phrase("changed", with_branch_prefix(summary, words))

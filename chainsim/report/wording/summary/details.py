@@ -20,7 +20,7 @@ from chainsim.report.wording.outcome.harms import with_branch_prefix
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.settlements.obligations import still_due_phrase
-from chainsim.report.wording.story import cost
+from chainsim.report.wording.story import explanations, orders
 from chainsim.report.wording.story.facts import Story
 from chainsim.report.wording.summary.table import Row, Topic
 from chainsim.report.wording.summary.validator_rows import faulty_validators
@@ -57,13 +57,13 @@ def details(
 ) -> Iterator[Row]:
     """Yields the rows that neither the short summary nor a table has. The caller drops those whose
     text is empty."""
-    escapes = list(cost.escape_clauses(story))
+    escapes = list(orders.escape_clauses(story))
     # If there is just one escape, the opening has described it already, so drop its first clause.
     is_in_opening = any(phrase.topic == "escaped" for phrase in opening)
     if len(story.money.escapes or ()) == 1 and is_in_opening:
         del escapes[0]
     yield from (Row("escaped", with_branch_prefix(summary, clause)) for clause in escapes)
-    for cause in cost.setback_explanations(story, opening):
+    for cause in explanations.setback_explanations(story, opening):
         if not cause.is_main:
             yield Row("cause", with_branch_prefix(summary, cause.text))
     for clause in credit_wording.credit_caveats(summary.money, names.party):
@@ -79,7 +79,7 @@ def details(
         # short summary shows only delays that it knows to be long, so show them here.
         yield Row("delayed", with_branch_prefix(summary, wording.delayed(summary.money)))
     yield from _hold_up_rows(summary)
-    yield Row("order", "; ".join(cost.held_back_clauses(summary, names)))
+    yield Row("order", "; ".join(orders.held_back_clauses(summary, names)))
     if story.fork:
         yield Row("fork", story.fork.remarks)
     faulty = faulty_validators(summary, scenario)
@@ -92,7 +92,7 @@ def details(
     if scenario and scenario.network.loss:
         yield Row("links", f"set to lose {100 * scenario.network.loss / PPM:g} % of all messages")
     yield from (Row("warning", text, style="warning") for text in summary.warnings)
-    yield Row("hint", cost.comparison_hint(summary, story), Topic.ROUTINE)
+    yield Row("hint", explanations.comparison_hint(summary, story), Topic.ROUTINE)
     yield Row("hint", _spared_standby_hint(summary, scenario), Topic.ROUTINE)
 
 

@@ -6,7 +6,7 @@
 from typing import NamedTuple
 
 from chainsim.report.wording.names import Names, names_of
-from chainsim.report.wording.story.cost import setback_explanations
+from chainsim.report.wording.story.explanations import setback_explanations
 from chainsim.report.wording.story.facts import Story, story_of
 from chainsim.report.wording.story.opening import opening
 from chainsim.report.wording.story.result_line import result_line

@@ -68,8 +68,8 @@ from chainsim.report.wording.outcome.steps import failed_steps
 from chainsim.report.wording.outcome.verdict import open_request_warnings
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
-from chainsim.report.wording.story.cost import MIN_DELAY_US
 from chainsim.report.wording.story.opening import warnings
+from chainsim.report.wording.story.setback_groups import MIN_DELAY_US
 from chainsim.report.wording.summary import validator_rows
 from chainsim.report.wording.summary.check_tables import FAILS, MISSED
 from chainsim.report.wording.summary.figure_texts import (
