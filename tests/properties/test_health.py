@@ -3,7 +3,7 @@
 import pytest
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.model.lanes import LaneState
+from chainsim.dashboard.model.marks import LaneState
 from chainsim.dashboard.model.vitals import Health, network_of, quorum_of
 from chainsim.dashboard.panels.lanes import marks_of
 from chainsim.dashboard.panels.time_axis import time_axis

@@ -18,8 +18,8 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.model.lanes import LaneState
 from chainsim.dashboard.model.live_run import LiveRun
+from chainsim.dashboard.model.marks import LaneState
 from chainsim.dashboard.panels.charts import charts
 from chainsim.dashboard.panels.lanes import Columns, marks_of
 from chainsim.dashboard.panels.rows import Row

@@ -23,7 +23,7 @@ from chainsim.checks.base import NotApplicable
 from chainsim.dashboard.model.ballots import Ballot, Bar
 from chainsim.dashboard.model.censorship import Censorship
 from chainsim.dashboard.model.facts import RunInfo, Tab, column_time
-from chainsim.dashboard.model.lanes import LaneLog, LaneState, Mark, Stretch
+from chainsim.dashboard.model.lanes import LaneLog
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.load import MIN_WINDOW_US, Load
 from chainsim.dashboard.model.margin import Margin
@@ -31,6 +31,7 @@ from chainsim.dashboard.model.market.contracts import ContractReading
 from chainsim.dashboard.model.market.parties import Party, rank, with_tokens
 from chainsim.dashboard.model.market.prices import PriceBoard
 from chainsim.dashboard.model.market.reader import Market
+from chainsim.dashboard.model.marks import LaneState, Mark, Stretch
 from chainsim.dashboard.model.money import LedgerStatus
 from chainsim.dashboard.model.probe import NetworkProbe, NodeProbe
 from chainsim.dashboard.model.programme import Register
@@ -232,15 +233,15 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def load(self) -> Load:
         """The present load. A backlog is no overload if an outage caused it, or if it consists of
         the requests of clients that are absent or censored."""
-        lanes, now_us = self.lanes, self.now_us
+        log, now_us = self.lanes.requests, self.now_us
         # A client that has just returned still has its backlog.
         recent_us = max(0, now_us - MIN_WINDOW_US)
-        absent = [each.client for each in lanes.waiters() if each.excused_until_us > recent_us]
-        return lanes.load.load(
+        absent = [each.client for each in log.waiters() if each.excused_until_us > recent_us]
+        return log.load.load(
             now_us,
             self.model.history.settings.now.block_interval_us,
             from_us=self.outages[-1].until_us if self.outages else 0,
-            excused=lanes.held_up_by(absent) + len(self.kept_out) if absent or self.kept_out else 0,
+            excused=log.held_up_by(absent) + len(self.kept_out) if absent or self.kept_out else 0,
         )
 
     @cached_property

@@ -8,7 +8,8 @@ status row and the network's health from the same stretches, so they can't contr
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from chainsim.dashboard.model.lanes import LaneLog, LaneState, Mark, Stretch
+from chainsim.dashboard.model.lanes import LaneLog
+from chainsim.dashboard.model.marks import LaneState, Mark, Stretch
 from chainsim.dashboard.model.probe import NetworkProbe
 from chainsim.report.wording.network.faults import EVENTS
 from chainsim.report.wording.summary.lanes import ABSENCES

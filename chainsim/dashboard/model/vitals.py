@@ -10,7 +10,7 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from chainsim.chain.browse.programme import Token
-from chainsim.dashboard.model.lanes import Waiter
+from chainsim.dashboard.model.open_requests import Waiter
 from chainsim.dashboard.model.probe import CUT
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.model.slowness import is_too_slow
@@ -208,27 +208,27 @@ def speed_health(scene: Scene) -> Speed:
     """Judges the requests that are open, or have become final recently."""
     now_us, lanes = scene.now_us, scene.lanes
     state = scene.service.periods[-1].state if scene.service.periods else "serving"
-    (wait_us,) = lanes.waits_us([now_us - RECENT_US, now_us + 1])
+    (wait_us,) = lanes.requests.waits_us([now_us - RECENT_US, now_us + 1])
     last_block_us = scene.model.blocks[-1].at_us if scene.model.blocks else 0
     # A leader may wait for the block interval before it proposes.
     settings = scene.model.history.settings
     limit_us = settings.now.answer_us
     interval_us = max(settings.at(us).block_interval_us for us in (now_us - RECENT_US, now_us))
     # The network answers only for the time in which a client could reach it.
-    waiters = sorted(lanes.waiters())
+    waiters = sorted(lanes.requests.waiters())
     owed_us = min((max(each.since_us, each.excused_until_us) for each in waiters), default=now_us)
     is_overdue = now_us - max(owed_us, last_block_us) > limit_us
-    dry_us = max(0, now_us - max(owed_us, lanes.last_final_us))
+    dry_us = max(0, now_us - max(owed_us, lanes.requests.last_final_us))
     absent = [
         each for each in waiters if each.since_us + RECENT_US <= now_us < each.excused_until_us
     ]
     if scene.mode == "OVER":
         flow = Flow.ENDED
-    elif is_overdue or (state in OUTAGE_STATES and lanes.oldest_open_us <= now_us):
+    elif is_overdue or (state in OUTAGE_STATES and lanes.requests.oldest_open_us <= now_us):
         flow = Flow.STALLED
     elif state == "saturated" or growing_since_us(scene) is not None:
         flow = Flow.OVERLOADED
-    elif now_us - max(lanes.oldest_open_us, lanes.last_final_us) >= RECENT_US:
+    elif now_us - max(lanes.requests.oldest_open_us, lanes.requests.last_final_us) >= RECENT_US:
         flow = Flow.WAITING
     elif any(
         outage.is_over and now_us - outage.until_us < RECENT_US for outage in scene.outages[-1:]

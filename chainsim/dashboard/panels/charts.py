@@ -56,7 +56,7 @@ def charts(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[
 def _charts(scene: Scene, axis: TimeAxis, height: int) -> list[Chart]:
     """The charts from the top down. Three rows have no room for the waits, and two rows none for
     the offered requests. The figures come from ``scene.load``, so they don't depend on the axis."""
-    log, load, edges_us = scene.lanes.load, scene.load, axis.edges_us
+    log, load, edges_us = scene.lanes.requests.load, scene.load, axis.edges_us
     arrived = [bisect_left(log.arrived_us, edge_us) for edge_us in edges_us]
     final = [bisect_left(log.final_us, edge_us) for edge_us in edges_us]
     left = final
@@ -84,7 +84,7 @@ def _charts(scene: Scene, axis: TimeAxis, height: int) -> list[Chart]:
     bars = _bars(backlogs, rest - rest // 2, "heat", max(MIN_BACKLOG_SCALE, usual, *backlogs))
     shown.append(Chart(("backlog",), plural(load.backlog, "request"), bars))
     if rest > 1:
-        waits_us = scene.lanes.waits_us(edges_us)  # including those of open requests
+        waits_us = scene.lanes.requests.waits_us(edges_us)  # including those of open requests
         bars = _bars(waits_us, rest // 2, "heat", max(MIN_WAIT_SCALE_US, *waits_us))
         shown.append(
             Chart(("wait for finality", "wait"), f"peak {short_wait(max(waits_us))}", bars)

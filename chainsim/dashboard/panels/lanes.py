@@ -15,7 +15,8 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 
-from chainsim.dashboard.model.lanes import MAX_LAG, LaneState, Mark
+from chainsim.dashboard.model.lanes import MAX_LAG
+from chainsim.dashboard.model.marks import LaneState, Mark
 from chainsim.dashboard.model.probe import NodeProbe
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.rows import Row, Span, cells, fitting, row, rule, span

@@ -52,7 +52,7 @@ class TimeAxis(NamedTuple):
 
 def time_axis(scene: Scene, columns: int) -> TimeAxis:
     """The finest axis of at most ``columns`` that covers the scene's ``shown_us``."""
-    idle = scene.lanes.idle(scene.now_us)
+    idle = scene.lanes.requests.idle(scene.now_us)
     from_us = max(0, scene.now_us - scene.shown_us)
     # While the run is shorter than `shown_us`, scale for all of that, so that the scale stays
     # fixed.

@@ -10,7 +10,7 @@ done.
 
 from typing import Final
 
-from chainsim.dashboard.model.lanes import LaneState, Mark
+from chainsim.dashboard.model.marks import LaneState, Mark
 from chainsim.dashboard.model.scene import Scene
 from chainsim.report.wording.network.effects import labels
 from chainsim.support.text.prose import first_few, join_with_and

@@ -18,9 +18,10 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.dashboard.model import vitals
-from chainsim.dashboard.model.lanes import LaneState, Stretch, Waiter
 from chainsim.dashboard.model.market import parties
 from chainsim.dashboard.model.market.wording import order_noun
+from chainsim.dashboard.model.marks import LaneState, Stretch
+from chainsim.dashboard.model.open_requests import Waiter
 from chainsim.dashboard.model.scene import Scene, Statement
 from chainsim.dashboard.model.vitals import Flow, Health, has_cut_links, network_of, speed_health
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
@@ -182,7 +183,7 @@ def _setting_clause(scene: Scene) -> str:
     first, now, speed = settings.first, settings.now, speed_health(scene)
     if scene.margin.halted or speed.wait_us < vitals.RECENT_US or speed.flow is Flow.ENDED:
         return ""
-    is_open = scene.lanes.oldest_open_us <= scene.now_us
+    is_open = scene.lanes.requests.oldest_open_us <= scene.now_us
     if scene.view_change:
         if now.view_change_timeout_us > first.view_change_timeout_us:
             return f"view_change_timeout is now {long_duration(now.view_change_timeout_us)}"

@@ -12,7 +12,7 @@ from functools import lru_cache
 from typing import Final
 
 from chainsim.dashboard.model.ballots import COMMITTED, Ballot
-from chainsim.dashboard.model.lanes import LaneState
+from chainsim.dashboard.model.marks import LaneState
 from chainsim.dashboard.model.scene import Scene, most_common_view
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
 from chainsim.dashboard.sentences.view_causes import view_change_cause

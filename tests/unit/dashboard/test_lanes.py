@@ -87,7 +87,9 @@ def test_idle_hours_fold_into_one_cell_but_a_waiting_request_does_not() -> None:
     text = EVENING.replace('for = "2h"', 'for = "7h"') + PAYMENT.format("16:30", 100)
     app = at(text, 22 * HOUR_US)
     assert validator_rows(screen(app, 80, 24))["v1"][1].count("┆") == 1
-    assert all(until_us <= 16.5 * HOUR_US for _, until_us in app.run.lanes.idle(app.run.now_us))
+    assert all(
+        until_us <= 16.5 * HOUR_US for _, until_us in app.run.lanes.requests.idle(app.run.now_us)
+    )
 
 
 @pytest.mark.slow
