@@ -14,9 +14,9 @@ from typing import Any, Final, Union, get_args, get_origin, get_type_hints, is_t
 
 import msgspec
 
-from nodes.ledger.contracts.contract import PartyId
 from nodes.ledger.contracts.hints import type_behind
 from nodes.ledger.contracts.money import Money
+from nodes.ledger.contracts.reading import PartyId
 from nodes.ledger.conventions.currencies import decimal_places_of
 from scenarios.errors import quoted
 from scenarios.files.quantities.market_amounts import amounts_of, plain_amount

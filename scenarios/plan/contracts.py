@@ -20,6 +20,7 @@ from nodes.ledger.contracts.program import (
     marked_methods,
     setting_types,
 )
+from nodes.ledger.contracts.reading import LedgerReader
 from nodes.ledger.contracts.row_format import with_sorted_sets
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.settlement.contract_calls import MAX_ARGUMENTS_LENGTH, PROGRAMS, ContractCall
@@ -30,16 +31,25 @@ from scenarios.verbs.call_text import parse_call
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import VerbError
 
+_FREE_NAMES: Final = frozenset({*vars(LedgerReader), "mint", "burn", "resize"})
+"""Methods of ``Contract`` whose names are also natural for a call or a figure, which may take them.
+The contract then reaches our method as in ``super().supply(series)``."""
+
 
 def load_program(deployed: DeployedContract, names: Names) -> ContractProgram:
     """Import a contract, and let the ledgers of this process run it. Raises ``VerbError``, whose
     field is ``code`` or a setting."""
     kind = contract_class(deployed.code)
     types, stated = setting_types(kind), msgspec.json.decode(deployed.settings)
-    required = [name for name in types if not hasattr(kind, name)]
+    required = [name for name in types if not _has_default(kind, name)]
     settings = _typed_values(stated, types, required, names, "setting")
     program = PROGRAMS[deployed] = ContractProgram(kind, deployed.id, settings)
     return program
+
+
+def _has_default(kind: type[Contract], setting: str) -> bool:
+    """Whether the author gave a setting a value. It may share its name with a method of ours."""
+    return any(setting in vars(base) for base in kind.__mro__ if base not in Contract.__mro__)
 
 
 def load_programs(genesis: Genesis) -> dict[str, ContractProgram]:
@@ -85,8 +95,9 @@ def contract_class(code: str) -> type[Contract]:
             hint = typo_hint(name, ["on_hold_ended"])
             raise VerbError("code", f"{code} has {name}, which chainsim never calls{hint}")
     for role in ("call", "invariant", "figure"):
-        if taken := [name for name in marked_methods(kind, role) if hasattr(Contract, name)]:
-            raise VerbError("code", f"the {role} {taken[0]} hides self.{taken[0]}; rename it")
+        for name in marked_methods(kind, role):
+            if hasattr(Contract, name) and name not in _FREE_NAMES:
+                raise VerbError("code", f"the {role} {name} hides self.{name}; rename it")
     _check_signatures(kind, code)
     try:
         setting_types(kind)
