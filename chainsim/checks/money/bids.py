@@ -119,6 +119,7 @@ def _enter_bid(step: AuditStep, auction: Auction, bid: Bid | BidReveal) -> Objec
         yield Objection(AUCTIONS, "bid {} exists", bid.reference)
     yield from eligibility.check_whole_units(books, auction.security.terms.id, bid.amount)
     yield from eligibility.verified(books, *accounts)
+    yield from eligibility.check_has_no_contract(books, investor)
     for account in accounts:
         bidder = account.custodian if worth is None else account.owner
         if bidder != step.sender or account.owner != investor:

@@ -162,6 +162,7 @@ def _order(step: AuditStep, body: Subscribe | Tender) -> Objections:
         yield Objection(OFFERS, "the order is below the minimum, or between two increments")
     yield from eligibility.check_whole_units(books, series.id, face)
     yield from eligibility.verified(books, cash, holding)
+    yield from eligibility.check_has_no_contract(books, cash.owner)
     is_keeper = step.sender == cash.custodian == holding.custodian
     if cash.owner != holding.owner or not (is_keeper or step.sender == cash.owner):
         yield Objection(CONSENT, "{} and {} didn't both place the order", cash.owner, holding.owner)

@@ -20,7 +20,11 @@ from typing import Annotated, Final
 import msgspec
 from msgspec.structs import replace
 
-from nodes.ledger.compliance.conditions import check_denomination, verified_account
+from nodes.ledger.compliance.conditions import (
+    check_denomination,
+    check_has_no_contract,
+    verified_account,
+)
 from nodes.ledger.compliance.halts import check_not_halted
 from nodes.ledger.context import TxContext
 from nodes.ledger.conventions.calendar import next_business_day
@@ -224,6 +228,7 @@ def _bidder(ctx: TxContext, body: BidTerms) -> str:
             raise Refused(E_ROLE, "a competitive bid is for the dealer's own account")
     elif {cash.custodian, securities.custodian} != {ctx.sender.id}:
         raise Refused(E_ROLE, "a non-competitive bid is for a client of the dealer")
+    check_has_no_contract(ctx, cash)
     return owner
 
 

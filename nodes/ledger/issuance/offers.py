@@ -24,6 +24,7 @@ from msgspec.structs import replace
 
 from nodes.ledger.compliance.conditions import (
     check_denomination,
+    check_has_no_contract,
     check_holder,
     check_inflow,
     check_spendable,
@@ -280,6 +281,7 @@ def _check_order(
         raise Refused(E_ROLE, "both accounts must have one owner, which is not the issuer")
     if ctx.sender.id != cash.owner and {cash.custodian, securities.custodian} != {ctx.sender.id}:
         raise Refused(E_ROLE, f"{ctx.sender.id} neither owns nor keeps both accounts")
+    check_has_no_contract(ctx, cash)
     keeper = securities.custodian or (securities.owner if ctx.rules.banks_subscribe else "")
     if offer.exchanges and keeper not in offer.exchanges:
         raise Refused(E_CUSTODY, f"orders come through {', '.join(offer.exchanges)}")

@@ -37,8 +37,12 @@ class Keeper(Contract):
     linked = Table(Hold)  # by the number of the hold whose end releases it
 
     @call
-    def keep(self, amount: Money) -> Hold:
-        return self.reserve(amount)
+    def keep(self, amount: Money, of: str | None = None) -> Hold:
+        return self.reserve(amount, of=of)
+
+    @call
+    def adjust(self, hold: Hold, amount: Money) -> None:
+        self.resize(hold, amount)
 
     @call
     def free(self, hold: Hold) -> None:
