@@ -21,6 +21,7 @@ settles them by itself. This list says when each step is due, and what its sende
   send it.
 - ``COUPON_DECLARE``, ``COUPON_PAY``, ``REDEEM``: On the payment day. One transaction pays all
   remaining holders.
+- ``PAY_DUE``: On the due date of a payment that a contract has declared, before any ``REDEEM``.
 """
 
 from collections.abc import Iterator
@@ -103,6 +104,7 @@ def steps_due(ledger: Ledger, until: date) -> list[DueStep]:
         for series in ledger.values(kinds.SERIES)
         if not ledger.get(kinds.REDEEMED, series.id)
     ]
+    redeemed = [each for each in ledger.genesis.series if ledger.get(kinds.REDEEMED, each.id)]
     rates = [rate for series in unredeemed for rate in _rates(series, closed, today)]
     rates.sort(key=lambda rate: rate[0])
     steps = [
@@ -115,6 +117,7 @@ def steps_due(ledger: Ledger, until: date) -> list[DueStep]:
         *_offer_steps(ledger, today),
         *_trade_steps(ledger, today),
         *(step for series in unredeemed for step in _payment_steps(ledger, series)),
+        *(step for series in redeemed for step in _declared_steps(ledger, series)),
     ]
     # The central bank sends each step that names no other sender.
     bank = tuple(party.id for party in ledger.values(kinds.PARTY) if party.role == CENTRAL_BANK)
@@ -229,12 +232,20 @@ def _trade_steps(ledger: Ledger, today: date) -> Iterator[DueStep]:
             yield replace(step, senders=trade.parties)
 
 
+def _declared_steps(ledger: Ledger, series: Series) -> Iterator[DueStep]:
+    """Yield a PAY_DUE for each day on which declared payments of a series are due."""
+    if payable := ledger.get(kinds.PAYABLE, series.id):
+        for day in dict.fromkeys(declared.due for declared in payable.unpaid):
+            yield _due_step(day, tx.PayDue, series=series.id)
+
+
 def _payment_steps(ledger: Ledger, series: Series) -> Iterator[DueStep]:
     """Yield the remaining coupon and redemption steps of a series. Each payment covers all holders
     who are still unpaid."""
     unpaid = ledger.get(kinds.UPCOMING, series.id)
     for day, body in servicing(series, ledger.closed):
         if isinstance(body, tx.Redeem):
+            yield from _declared_steps(ledger, series)
             yield _due_step(day, tx.Redeem, series=series.id)
         elif unpaid and body.number >= unpaid.number:
             is_declared = ledger.get(kinds.COUPON, series.id, str(body.number))

@@ -47,6 +47,7 @@ _REASONS: Final[dict[str, ExcessReason]] = {
     "FORCED_TRANSFER": "seizure",
     "SECURITIES_CANCEL": "buy-back",
     "REDEEM": "redemption",
+    "PAY_DUE": "redemption",
     "COMMODITY_REDEEM": "redemption",
     "AUCTION_SETTLE": "incomplete-sale",
     "OFFER_SETTLE": "incomplete-sale",

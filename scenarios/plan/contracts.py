@@ -86,13 +86,13 @@ def contract_class(code: str) -> type[Contract]:
         raise VerbError("code", str(error)) from None
     if not (isinstance(kind, type) and issubclass(kind, Contract)):
         raise VerbError("code", f"{code} is not a subclass of chainsim.contracts.Contract")
-    if not marked_methods(kind, "call"):
+    if not marked_methods(kind, "call") and kind.on_day is Contract.on_day:
         raise VerbError("code", f"{code} has no method with @call")
     if kind.__init__ is not Contract.__init__:
         raise VerbError("code", f"{code} can't have __init__; use settings and tables")
     for name in dir(kind):
         if name.startswith("on_") and not hasattr(Contract, name):
-            hint = typo_hint(name, ["on_hold_ended"])
+            hint = typo_hint(name, ["on_day", "on_hold_ended"])
             raise VerbError("code", f"{code} has {name}, which chainsim never calls{hint}")
     for role in ("call", "invariant", "figure"):
         for name in marked_methods(kind, role):
@@ -111,7 +111,10 @@ def contract_class(code: str) -> type[Contract]:
 def _check_signatures(kind: type[Contract], code: str) -> None:
     """Raise ``VerbError`` for a method whose call would fail, or return, before its first line."""
     asked = (*marked_methods(kind, "invariant"), *marked_methods(kind, "figure"))
-    parameters = dict.fromkeys(asked, "self") | {"on_hold_ended": "self, hold, amount"}
+    parameters = dict.fromkeys(asked, "self") | {
+        "on_day": "self",
+        "on_hold_ended": "self, hold, amount",
+    }
     for name in (*marked_methods(kind, "call"), *parameters):
         method = getattr(kind, name)
         is_deferred = inspect.isgeneratorfunction(method) or inspect.iscoroutinefunction(method)

@@ -26,7 +26,7 @@ _ROWS: tuple[Row, ...] = (
     (
         "frozen securities are redeemed as free cash",
         "restraints",
-        ((redemption, "_redeem_one", "rest, net(held.frozen)", "rest, 0"),),
+        ((redemption, "redeem_units", "rest, net(frozen)", "rest, 0"),),
     ),
     (
         "auction winners pay no accrued interest",

@@ -25,6 +25,7 @@ from consensus.messages import Request
 from nodes.block import Block
 from nodes.ledger.context import TxContext
 from nodes.ledger.execution import Ledger
+from nodes.ledger.servicing.days import DayOpen
 from nodes.ledger.settlement.contract_calls import ContractCall
 from nodes.ledger.store.kinds import SERIES
 from nodes.ledger.values.codes import OK
@@ -128,7 +129,10 @@ class Contracts(Reexecution):
 
         position = self._holds.culprit(hold, len(requests), changes_of)
         culprit = _name(requests[position], block.receipts[position], units)
-        if not isinstance(transaction_body_of(requests[position]), ContractCall):
+        body = transaction_body_of(requests[position])
+        if isinstance(body, DayOpen):
+            culprit = f"{hold.contract}.on_day in {culprit}"
+        elif not isinstance(body, ContractCall):
             culprit = f"{hold.contract}.on_hold_ended after {culprit}"
         return Text(
             "{} lost hold {}, so {} stay reserved in {} for good; release it, or keep the Hold "

@@ -1,6 +1,7 @@
 """Finds and names the method that is to blame when a chain with contracts has two results.
 
-A *suspect* is a request that ran a contract's code: a call, or an order that ended a hold.
+A *suspect* is a request that ran a contract's code: a call, the opening of a day, or an order that
+ended a hold.
 """
 
 from bisect import bisect_left
@@ -15,6 +16,7 @@ from consensus.errors import Nondeterminism
 from consensus.messages import Batch
 from nodes.block import Block
 from nodes.ledger.contracts.program import ContractProgram, marked_methods
+from nodes.ledger.servicing.days import DayOpen
 from nodes.ledger.settlement.contract_calls import ContractCall
 from nodes.ledger.values.contract_records import ENDED_HOLD, EndedHold, notes_in
 
@@ -66,9 +68,9 @@ def culprit_in(
         return None
     first = bisect_left(suspects, True, key=varies_up_to)
     if first < len(suspects):
-        suspects = [suspects[first]]
+        suspects = [each for each in suspects if each.position == suspects[first].position]
     elif suspects[-1].position == last:
-        suspects = suspects[-1:]
+        suspects = [each for each in suspects if each.position == last]
     names = " or ".join(_name(suspect, block) for suspect in suspects[:SUSPECTS_SHOWN])
     if len(suspects) > SUSPECTS_SHOWN:
         names += " or a later call"
@@ -94,6 +96,9 @@ def _suspects(block: Block, programs: Mapping[str, ContractProgram]) -> list[Sus
         if isinstance(body, ContractCall) and (program := programs.get(body.contract)):
             if body.method in marked_methods(program.kind, "call"):
                 suspects.append(Suspect(receipt.index, program, body.method))
+        elif isinstance(body, DayOpen):
+            daily = (each for each in programs.values() if each.has_hook("on_day"))
+            suspects += [Suspect(receipt.index, program, "on_day") for program in daily]
         elif ended := notes_in(receipt.data, ENDED_HOLD, EndedHold):
             suspects.append(Suspect(receipt.index, programs[ended[0].contract], "on_hold_ended"))
     return suspects

@@ -34,6 +34,8 @@ class CouponDate(msgspec.Struct, frozen=True):
     unadjusted: date
     payment_date: date
     record_date: date
+    is_declared: bool = False
+    """Whether it stands for an income that a contract has declared, and is in no schedule."""
 
 
 def payment_day(day: date, closed: Closed, rule: BusinessDay = "following") -> date:

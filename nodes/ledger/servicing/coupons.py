@@ -29,7 +29,7 @@ from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement import tax
 from nodes.ledger.settlement.contract_calls import end_holds
-from nodes.ledger.settlement.entitlement import Income, income_account
+from nodes.ledger.settlement.entitlement import Income, forget_holdings, income_account
 from nodes.ledger.settlement.frozen_amounts import freeze_coupon
 from nodes.ledger.store.kinds import COUPON, SERIES, UPCOMING, KeyOf
 from nodes.ledger.values.bodies import Body, DealStep, Name
@@ -157,15 +157,7 @@ def pay(ctx: TxContext, body: CouponPay) -> None:
     entitled = income.entitled(coupon.last)
     page = list(islice(entitled, body.limit))
     is_last_page = next(entitled, None) is None
-    total = sum(amount for _, amount in page)
-    debit_issuer(ctx, series, total)
-    for account, amount in page:
-        frozen, orders = income.frozen(account)
-        withheld = tax.withhold(ctx, series, account, amount)
-        frozen = tax.net_part(frozen, amount, withheld)
-        for share in credit(ctx, series, account, amount - withheld, frozen, orders):
-            freeze_coupon(ctx, account, series, share)
-        income.forget(account)  # delete its record-date data, which has served its purpose
+    total, _ = pay_holders(ctx, income, page)
     coupon = replace(coupon, paid=coupon.paid + total, last=page[-1][0] if page else coupon.last)
     ctx.note("series", series.id)
     ctx.note("coupon", coupon.number)
@@ -174,6 +166,22 @@ def pay(ctx: TxContext, body: CouponPay) -> None:
     if is_last_page:
         coupon = _finish_coupon(ctx, income, coupon)
     ctx.put(coupon_key(series.id, coupon.number), coupon)
+
+
+def pay_holders(ctx: TxContext, income: Income, page: list[tuple[str, int]]) -> tuple[int, int]:
+    """Pay each account of a page its amount, or refuse. Return the total, and the tax within it."""
+    series, total_tax = income.series, 0
+    total = sum(amount for _, amount in page)
+    debit_issuer(ctx, series, total)
+    for account, amount in page:
+        frozen, orders = income.frozen(account)
+        withheld = tax.withhold(ctx, series, account, amount)
+        total_tax += withheld
+        frozen = tax.net_part(frozen, amount, withheld)
+        for share in credit(ctx, series, account, amount - withheld, frozen, orders):
+            freeze_coupon(ctx, account, series, share)
+        income.forget(account)  # delete its record-date data, which has served its purpose
+    return total, total_tax
 
 
 def debit_issuer(ctx: TxContext, series: Series, total: int) -> None:
@@ -241,8 +249,7 @@ def _finish_coupon(ctx: TxContext, income: Income, coupon: Coupon) -> Coupon:
     if series.underlying:
         coupon = replace(coupon, total=coupon.paid)
     assert coupon.paid == coupon.total, "holdings at a record date don't change any more"
-    for account in list(ctx.group("recorded", series.id, str(coupon.number))):
-        income.forget(account)
+    forget_holdings(ctx, series.id, coupon.number)
     following = schedule(series, ctx.closed)[coupon.number :]
     later = Upcoming(following[0].number, following[0].record_date) if following else None
     ctx.put((UPCOMING, series.id), later)

@@ -24,7 +24,12 @@ from nodes.ledger.conventions.currencies import CURRENCIES, PKR, USD
 from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4
 from nodes.ledger.instruments.quotes import fixing_at_rate
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.settlement.entitlement import create_market_claims
+from nodes.ledger.settlement.contract_calls import begin_contracts_day
+from nodes.ledger.settlement.entitlement import (
+    create_declared_claims,
+    create_market_claims,
+    forget_holdings,
+)
 from nodes.ledger.store.kinds import DAY, DAY_OPENED, DEBT_PRICE, PRICE
 from nodes.ledger.store.state import latest_fx_key
 from nodes.ledger.values.bodies import MIN_YIELD_E4, Body, Name, NewName
@@ -37,6 +42,7 @@ from nodes.ledger.values.codes import (
     E_TERMS,
     Refused,
 )
+from nodes.ledger.values.contract_records import LAST_CLOSE
 from nodes.ledger.values.records import MAX_RATE_E4, Day, DebtFix, FxFix, PriceFix
 
 __all__ = ["DayOpen", "FxFixing", "PriceFixing"]
@@ -77,11 +83,17 @@ def open_day(ctx: TxContext, body: DayOpen) -> None:
         raise Refused(E_CALENDAR, f"the calendar lists no holidays of {expected.year}: {remedy}")
     if body.date != expected:
         raise Refused(E_DATE, f"the next business day is {expected}")
-    create_market_claims(ctx, previous_business_day(expected, ctx.closed))
+    last_close = previous_business_day(expected, ctx.closed)
+    create_market_claims(ctx, last_close)
     ctx.put(DAY, Day(expected))
     if genesis.contracts and ctx.rules.debts_carry_claims:
         # A contract's debt may be due at a time, and its market claims need the day of that time.
         ctx.put((DAY_OPENED, str(expected)), ctx.block.time_us)
+    if genesis.contracts and ctx.rules.governed_series:
+        for series in sorted(genesis.governed):
+            forget_holdings(ctx, series, LAST_CLOSE)  # Those were of the close before.
+        begin_contracts_day(ctx)
+        create_declared_claims(ctx, last_close)
 
 
 class FxFixing(Body, frozen=True, kw_only=True, tag="FX_FIX"):

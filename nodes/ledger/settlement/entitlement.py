@@ -20,6 +20,9 @@ cash between them. The coupon on securities that were frozen at the record date 
 
 Holdings are not copied at the record date. Each is saved when it first changes afterwards
 (``TxContext.post``); for all others the current balance is the record-date balance.
+
+An income that a series' contract has declared counts as a coupon here, under its
+``Declared.coupon_number``.
 """
 
 from collections.abc import Container, Iterator
@@ -35,12 +38,17 @@ from nodes.ledger.compliance.conditions import check_spendable
 from nodes.ledger.context import TxContext
 from nodes.ledger.conventions.calendar import previous_business_day
 from nodes.ledger.instruments.bonds import coupon_amount, coupon_e4
-from nodes.ledger.instruments.pricing import round_half_up, unrounded_cash_value
+from nodes.ledger.instruments.pricing import PER_100_E4, round_half_up, unrounded_cash_value
 from nodes.ledger.instruments.schedule import CouponDate, recorded_by, schedule
 from nodes.ledger.settlement import tax
 from nodes.ledger.store import kinds
 from nodes.ledger.store.indexes import LAST, SEPARATOR
 from nodes.ledger.values.codes import E_FUNDS, E_STATE, Refused
+from nodes.ledger.values.contract_records import (
+    COUPON_NUMBERS,
+    LAST_CLOSE,
+    serial_key,
+)
 from nodes.ledger.values.market_records import (
     Auction,
     IncomeNote,
@@ -59,12 +67,19 @@ NO_NOTE: Final = IncomeNote()
 class Income:
     """The accounts' entitlements to one coupon of a series."""
 
-    __slots__ = ("_ctx", "_issuer", "_key", "_rate_e4", "series")
+    __slots__ = ("_ctx", "_declared", "_issuer", "_key", "_rate_e4", "series")
 
     def __init__(self, ctx: TxContext, series: Series, number: int) -> None:
         self._ctx: Final = ctx
         self._key: Final = (series.id, str(number))
-        self._rate_e4: Final = coupon_e4(series, number)
+        declared = None
+        if series.contract and number > COUPON_NUMBERS:
+            serial = serial_key(number - COUPON_NUMBERS)
+            declared = ctx.existing((kinds.DECLARED, series.id, serial))
+        self._declared: Final = declared
+        self._rate_e4: Final = (
+            Fraction(declared.income) * PER_100_E4 if declared else coupon_e4(series, number)
+        )
         self._issuer: Final = _owner(ctx, series.issuer_account)
         self.series: Final = series
 
@@ -85,6 +100,8 @@ class Income:
 
     def earned_by(self, quantity: int) -> int:
         """The coupon on ``quantity`` of face value, in minor units."""
+        if self._declared:
+            return round_half_up(unrounded_cash_value(quantity, self._rate_e4))
         return coupon_amount(self.series, quantity, self._rate_e4)
 
     def earned_on(self, account: str, quantity: int) -> int:
@@ -150,6 +167,11 @@ class Income:
 
     def is_paid(self, account: str) -> bool:
         """Whether this coupon's payment, made in account id order, has covered ``account``."""
+        if self._declared:
+            payable = self._ctx.existing((kinds.PAYABLE, self.series.id))
+            if self._declared not in payable.unpaid:
+                return True
+            return self._declared == payable.unpaid[0] and account <= payable.last
         upcoming = self._ctx.get((kinds.UPCOMING, self.series.id))
         if upcoming is None or int(self._key[1]) < upcoming.number:
             return True
@@ -187,6 +209,42 @@ class Income:
         return self._ctx.get((kinds.INCOME, *self._key, account)) or NO_NOTE
 
 
+def forget_holdings(ctx: TxContext, series: str, number: int) -> None:
+    """Delete all holdings that are saved under a coupon's ``number``, with their notes."""
+    for account in list(ctx.group("recorded", series, str(number))):
+        key = (series, str(number), account)
+        ctx.put((kinds.RECORDED, *key), None)
+        if ctx.get((kinds.INCOME, *key)) is not None:
+            ctx.put((kinds.INCOME, *key), None)
+
+
+def copy_last_close(ctx: TxContext, series: str, number: int) -> None:
+    """Save the holdings that have changed today, as they were at the last close, for the declared
+    income with this coupon ``number``."""
+    for account in list(ctx.group("recorded", series, str(LAST_CLOSE))):
+        old, new = (series, str(LAST_CLOSE), account), (series, str(number), account)
+        ctx.put((kinds.RECORDED, *new), ctx.existing((kinds.RECORDED, *old)))
+        if note := ctx.get((kinds.INCOME, *old)):
+            ctx.put((kinds.INCOME, *new), note)
+
+
+def _declared_incomes(ctx: TxContext, series: Series, *, with_paid: bool) -> list[CouponDate]:
+    """The declared incomes of a series whose record date has passed: the unpaid ones in the order
+    of payment, or else all by number."""
+    payable = ctx.get((kinds.PAYABLE, series.id)) if series.contract else None
+    if payable is None:
+        return []
+    payments = payable.unpaid
+    if with_paid:
+        serials = map(serial_key, range(1, payable.count + 1))
+        payments = tuple(ctx.existing((kinds.DECLARED, series.id, each)) for each in serials)
+    return [
+        CouponDate(each.coupon_number, each.record, each.due, each.record, is_declared=True)
+        for each in payments
+        if each.record is not None and each.record < ctx.today()
+    ]
+
+
 def is_issuers(ctx: TxContext, series: Series, account: str) -> bool:
     """Whether the account belongs to the issuer of the series."""
     return _owner(ctx, account) == _owner(ctx, series.issuer_account)
@@ -206,6 +264,8 @@ def _owner(ctx: TxContext, id_: str) -> str:
 
 def is_cum_coupon(ctx: TxContext, first_coupon: int, due: date, coupon: CouponDate) -> bool:
     """Whether the buyer gets ``coupon`` with a delivery that is due on ``due``."""
+    if coupon.is_declared:
+        return due <= coupon.record_date
     # From version 3 of the ledger's rules, a deal stores the buyer's ``first_coupon``, so that a
     # holiday that is declared later can't change it. Other deals have 0 here.
     if first_coupon:
@@ -228,6 +288,15 @@ def create_market_claims(ctx: TxContext, day: date) -> None:
         for coupon in schedule(series, ctx.closed):
             if coupon.record_date == day:
                 _claim_for_pending(ctx, series, coupon)
+
+
+def create_declared_claims(ctx: TxContext, day: date) -> None:
+    """Like ``create_market_claims``, for declared incomes, once the day after ``day`` is open."""
+    for id_ in sorted(ctx.genesis.governed):
+        series = ctx.existing((kinds.SERIES, id_))
+        for income in _declared_incomes(ctx, series, with_paid=False):
+            if income.record_date >= day:  # It is later if it has become a holiday.
+                _claim_for_pending(ctx, series, income)
 
 
 def _traded_assets(ctx: TxContext) -> Iterator[str]:
@@ -253,6 +322,8 @@ def _claim_for_pending(ctx: TxContext, series: Series, coupon: CouponDate) -> No
         ):
             continue
         lot = instruction.delivery
+        if _delivers_proceeds(series, lot):
+            continue
         before = unsold.get(lot.source, ctx.balance(lot.source, series.id).total)
         unsold[lot.source] = before - lot.amount
         amount = income.earned_by(before) - income.earned_by(unsold[lot.source])
@@ -260,6 +331,12 @@ def _claim_for_pending(ctx: TxContext, series: Series, coupon: CouponDate) -> No
             earlier = ctx.get((kinds.MARKET_CLAIMS, id_)) or MarketClaims(())
             claims = (*earlier.claims, MarketClaim(coupon.number, amount))
             ctx.put((kinds.MARKET_CLAIMS, id_), MarketClaims(claims))
+
+
+def _delivers_proceeds(series: Series, delivery: Lot) -> bool:
+    """Whether a redemption has turned a trade's units of a governed series into cash. That series
+    may go on paying, and the cash is no measure of the units, so the trade gets no new claims."""
+    return bool(series.contract) and delivery.asset != series.id
 
 
 def drop_claims(ctx: TxContext, id_: str) -> MarketClaims | None:
@@ -281,7 +358,7 @@ def pass_claims_to_buyer(ctx: TxContext, instruction: Instruction) -> None:
     for claim in pending:
         income = Income(ctx, series, claim.number)
         _transfer_coupon(ctx, instruction.legs, income, claim, claim.amount)
-    if due:
+    if due and not _delivers_proceeds(series, instruction.delivery):
         passed = {claim.number for claim in pending}
         pass_late_claims(ctx, series, instruction.legs, due, instruction.first_coupon or 0, passed)
 
@@ -319,6 +396,10 @@ def _coupons_recorded_since(
             is_open = upcoming is not None and coupon.number >= upcoming.number
             if is_open or ctx.get((kinds.COUPON, series.id, str(coupon.number))) is not None:
                 yield coupon.number
+    if due < ctx.today():  # A delivery that is on time need not read all past declarations.
+        for income in _declared_incomes(ctx, series, with_paid=True):
+            if is_cum_coupon(ctx, first_coupon, due, income):
+                yield income.number
 
 
 def _transfer_coupon(
@@ -348,9 +429,8 @@ def credit_missed_coupons(
     """Credit the buyer of a late-settling issue with the coupons recorded since its due date."""
     if is_issuers(ctx, series, account):
         return
-    for coupon in schedule(series, ctx.closed):
-        if coupon.record_date >= ctx.today():
-            break
+    recorded = recorded_by(series, ctx.closed, 1, ctx.today())
+    for coupon in (*recorded, *_declared_incomes(ctx, series, with_paid=True)):
         if not is_cum_coupon(ctx, deal.first_coupon or 0, deal.settlement_date, coupon):
             continue
         income = Income(ctx, series, coupon.number)
@@ -389,6 +469,11 @@ def move_coupons(ctx: TxContext, asset: str, quantity: int, source: str, target:
 def release_unpaid_coupons(ctx: TxContext, account: str, asset: str, order: Order) -> bool:
     """Let the recorded coupons of a holding be paid free of ``order``, which must no longer freeze
     the holding itself. Return whether it froze any of them."""
+    # Nor may the order freeze an income that a contract declares later today.
+    key = (kinds.INCOME, asset, str(LAST_CLOSE), account)
+    if note := ctx.get(key):
+        remaining = tuple(other for other in note.orders if other.key != order.key)
+        ctx.put(key, IncomeNote(remaining) if remaining else None)
     released = [income.release(account, order) for _, income in _recorded_coupons(ctx, asset)]
     return any(released)
 
@@ -396,9 +481,10 @@ def release_unpaid_coupons(ctx: TxContext, account: str, asset: str, order: Orde
 def _recorded_coupons(ctx: TxContext, asset: str) -> list[tuple[int, Income]]:
     """The coupons, by number, whose record date has passed and that aren't paid in full."""
     series, upcoming, day = ctx.series(asset), ctx.get((kinds.UPCOMING, asset)), ctx.get(kinds.DAY)
-    if series is None or upcoming is None or day is None:
+    if series is None or day is None:
         return []
-    coupons = recorded_by(series, ctx.closed, upcoming.number, day.date)
+    coupons = list(recorded_by(series, ctx.closed, upcoming.number, day.date)) if upcoming else []
+    coupons += _declared_incomes(ctx, series, with_paid=False)
     return [(coupon.number, Income(ctx, series, coupon.number)) for coupon in coupons]
 
 

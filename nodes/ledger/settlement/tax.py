@@ -4,6 +4,8 @@ The issuer pays the gross amount. The holder gets it net of the tax, at its own 
 its country, and the tax authority's account gets the tax in the same transaction.
 """
 
+from collections.abc import Iterable
+
 from msgspec.structs import replace
 
 from nodes.ledger.context import TxContext
@@ -67,6 +69,11 @@ def withhold(ctx: TxContext, series: Series, account: str, income: int) -> int:
         ctx.post(series.tax.account, series.currency, "free", amount)
         ctx.note(f"tax.{account}", amount)
     return amount
+
+
+def taxes_in(data: Iterable[tuple[str, str]]) -> dict[str, int]:
+    """The tax that a receipt's ``data`` notes for each account."""
+    return {name.removeprefix("tax."): int(text) for name, text in data if name.startswith("tax.")}
 
 
 def net_part(part: int, gross: int, tax: int) -> int:

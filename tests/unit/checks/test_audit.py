@@ -152,7 +152,7 @@ BUGS: dict[str, list[tuple[Edit, Script]]] = {
          play(sample(s.burn_cash))),
     ],
     "restraints": [
-        ((redemption, "_redeem_one", "rest, net(held.frozen)", "rest, 0"), FROZEN_BILLS),
+        ((redemption, "redeem_units", "rest, net(frozen)", "rest, 0"), FROZEN_BILLS),
         ((restraint, "freeze", "ctx.move(", "("), play(sample(s.freeze))),
         ((restraint, "_release", "ctx.move(", "("), play(sample(s.unfreeze))),
         (drop(conditions, "check_inflow", "E_LICENCE, detail"),

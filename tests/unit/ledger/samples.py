@@ -20,6 +20,7 @@ from tests.unit.ledger.support import (
     BILL,
     COUPON_DAY,
     MILLION,
+    PIB,
     SETTLEMENT_DAY,
     Desk,
     key,
@@ -506,6 +507,12 @@ def readmit(desk: Desk) -> Sample:
     return "pvara", _body("PARTY_READMIT", party="ali", order="decision 4"), ()
 
 
+def pay_due(desk: Desk) -> Sample:
+    """Nothing is due, because only a contract declares payments."""
+    desk.open_day()
+    return "sbp", _body("PAY_DUE", series=PIB.id), ()
+
+
 def call_contract(desk: Desk) -> Sample:
     """Unlike the other samples, it succeeds only if the genesis has this contract."""
     return "sbp", _body("CONTRACT_CALL", contract="till", method="open"), ()
@@ -580,6 +587,7 @@ SAMPLES: dict[str, tuple[Callable[[Desk], Sample], ...]] = {
     "CREDIT_DRAW": (draw_credit,),
     "CREDIT_REPAY": (repay_credit,),
     "CONTRACT_CALL": (call_contract,),
+    "PAY_DUE": (pay_due,),
     "NOOP": (noop,),
 }
 

@@ -69,7 +69,8 @@ def test_sample_transaction_succeeds_for_an_authorised_sender(
     before = desk.ledger.state_root
     receipt = desk.send(sender, body, *cosigners, **envelope(type_name, body, cosigners))
     assert (receipt.type, receipt.code) == (type_name, "OK"), receipt
-    is_idle = type_name in ("NOOP", "RULES_UPGRADE")  # the sample upgrade is in force already
+    # The sample upgrade is in force already, and no declared payment is due.
+    is_idle = type_name in ("NOOP", "RULES_UPGRADE", "PAY_DUE")
     assert (desk.ledger.state_root == before) == is_idle
 
 
