@@ -10,7 +10,8 @@ import msgspec
 
 from consensus.messages import Request
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.settlement.contract_calls import MAX_ARGUMENTS_LENGTH, PROGRAMS, ContractCall
+from nodes.ledger.programs import PROGRAMS
+from nodes.ledger.settlement.contract_calls import MAX_ARGUMENTS_LENGTH, ContractCall
 from nodes.ledger.transactions import decode_body, operation_type_name
 from nodes.ledger.values.codes import Refused
 

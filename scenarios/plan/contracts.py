@@ -23,7 +23,8 @@ from nodes.ledger.contracts.program import (
 from nodes.ledger.contracts.reading import LedgerReader
 from nodes.ledger.contracts.row_format import with_sorted_sets
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.settlement.contract_calls import MAX_ARGUMENTS_LENGTH, PROGRAMS, ContractCall
+from nodes.ledger.programs import PROGRAMS
+from nodes.ledger.settlement.contract_calls import MAX_ARGUMENTS_LENGTH, ContractCall
 from nodes.ledger.values.contract_records import DeployedContract
 from scenarios.errors import ScenarioError, quoted, typo_hint
 from scenarios.plan.contract_values import read_value
@@ -31,6 +32,12 @@ from scenarios.verbs.call_text import parse_call
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import VerbError
 
+_HOOKS: Final = {
+    "on_day": "self",
+    "on_hold_ended": "self, hold, amount",
+    "on_transfer": "self, giver, taker, amount",
+}
+"""The parameters of each method that the ledger calls."""
 _FREE_NAMES: Final = frozenset({*vars(LedgerReader), "mint", "burn", "resize"})
 """Methods of ``Contract`` whose names are also natural for a call or a figure, which may take them.
 The contract then reaches our method as in ``super().supply(series)``."""
@@ -86,13 +93,14 @@ def contract_class(code: str) -> type[Contract]:
         raise VerbError("code", str(error)) from None
     if not (isinstance(kind, type) and issubclass(kind, Contract)):
         raise VerbError("code", f"{code} is not a subclass of chainsim.contracts.Contract")
-    if not marked_methods(kind, "call") and kind.on_day is Contract.on_day:
+    has_hook = any(getattr(kind, name) is not getattr(Contract, name) for name in _HOOKS)
+    if not (marked_methods(kind, "call") or has_hook):
         raise VerbError("code", f"{code} has no method with @call")
     if kind.__init__ is not Contract.__init__:
         raise VerbError("code", f"{code} can't have __init__; use settings and tables")
     for name in dir(kind):
         if name.startswith("on_") and not hasattr(Contract, name):
-            hint = typo_hint(name, ["on_day", "on_hold_ended"])
+            hint = typo_hint(name, list(_HOOKS))
             raise VerbError("code", f"{code} has {name}, which chainsim never calls{hint}")
     for role in ("call", "invariant", "figure"):
         for name in marked_methods(kind, role):
@@ -111,10 +119,7 @@ def contract_class(code: str) -> type[Contract]:
 def _check_signatures(kind: type[Contract], code: str) -> None:
     """Raise ``VerbError`` for a method whose call would fail, or return, before its first line."""
     asked = (*marked_methods(kind, "invariant"), *marked_methods(kind, "figure"))
-    parameters = dict.fromkeys(asked, "self") | {
-        "on_day": "self",
-        "on_hold_ended": "self, hold, amount",
-    }
+    parameters = dict.fromkeys(asked, "self") | _HOOKS
     for name in (*marked_methods(kind, "call"), *parameters):
         method = getattr(kind, name)
         is_deferred = inspect.isgeneratorfunction(method) or inspect.iscoroutinefunction(method)

@@ -235,6 +235,7 @@ def _settle(step: AuditStep, body: AuctionSettle) -> Objections:
     issued = paid = 0
     allotted = sum(entry.allotted for entry in auction.entries.values())
     limits = holder_limits.Issue(books, security, books.supply[series.id] + allotted)
+    vetoed = holder_limits.vetoed_allotments(step, series)
     winners = [entry for entry in _ranked_bids(auction) if entry.allotted]
     winners.sort(key=lambda entry: limits.settles_last(entry.bid.securities_account))
     for entry in winners:
@@ -244,7 +245,7 @@ def _settle(step: AuditStep, body: AuctionSettle) -> Objections:
         cannot_pay = any(eligibility.may_spend(step, AUCTIONS, payer, series.currency, cost))
         if cannot_pay or any(securities.may_issue(step, security, buyer, face, issued)):
             continue
-        if not limits.try_to_deliver(buyer, face):
+        if str(entry.number) in vetoed or not limits.try_to_deliver(buyer, face):
             continue
         step.pay(payer, series.issuer_account, series.currency, cost)
         step.post(buyer, series.id, face)

@@ -20,6 +20,7 @@ from chainsim.checks.money import terms
 from chainsim.checks.money.audit_step import (
     ELIGIBILITY,
     SECURITIES,
+    UNDECIDED,
     AuditStep,
     Objection,
     Objections,
@@ -44,6 +45,24 @@ def may_deliver(
     after.add(books.party(buyer), amount)
     series = security.terms
     yield from _worsened(books, series, before, after, buyer, books.supply[series.id])
+
+
+def check_veto(step: AuditStep, series: Series) -> Objections:
+    """Accept a refusal by the contract that governs a series; only its code knows the reason."""
+    if series.contract and step.receipt.code == "E_CONTRACT":
+        yield UNDECIDED
+
+
+def vetoed_allotments(step: AuditStep, series: Series) -> set[str]:
+    """The numbers of the bids, or the paying accounts of the orders, whose allotments the receipt
+    says that the series' contract has refused."""
+    if not series.contract:
+        return set()
+    return {
+        name.removeprefix("limit.")
+        for name, note in step.receipt.data
+        if name.startswith("limit.") and note.startswith("E_CONTRACT ")
+    }
 
 
 def check_holding_period(books: Books, security: Security, seller: str, amount: int) -> Objections:

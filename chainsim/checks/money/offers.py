@@ -322,6 +322,7 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
         books, security, limit_base or 0, is_closed_abroad=offer.is_closed_abroad
     )
     page = _next_page(offer, limits, body.limit)
+    vetoed = set() if offer.terms.buyback else holder_limits.vetoed_allotments(step, series)
     for share in shares(offer, page):
         source, placed = share.source, offer.orders[share.source]
         step.shift(source, placed.asset, placed.reserved, "reserved", "free")
@@ -330,7 +331,8 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
         if not is_cancelled:
             step.allotted.append((placed.face, share.face))
         if share.face:
-            if is_cancelled or _must_lapse(step, offer, source, share.face, settled):
+            is_barred = is_cancelled or source in vetoed
+            if is_barred or _must_lapse(step, offer, source, share.face, settled):
                 share.failure = "cancelled" if is_cancelled else "lapsed"
             elif not offer.terms.buyback and not limits.try_to_deliver(placed.target, share.face):
                 share.failure = "lapsed"

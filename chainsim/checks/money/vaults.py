@@ -106,6 +106,7 @@ def _mint_metal(step: AuditStep, body: CommodityMint) -> Objections:
     books = step.books
     security = _require_commodity(books, body.series)
     yield from may_issue(step, security, body.account, body.amount, 0)
+    yield from holder_limits.check_veto(step, security.terms)
     issue = holder_limits.Issue(books, security, books.supply[body.series] + body.amount)
     yield from issue.objections(body.account, body.amount)
     step.unit_cents = cap_cents_per_unit(books, security)

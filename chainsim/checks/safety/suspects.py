@@ -1,7 +1,8 @@
 """Finds and names the method that is to blame when a chain with contracts has two results.
 
 A *suspect* is a request that ran a contract's code: a call, the opening of a day, or an order that
-ended a hold.
+ended a hold. No receipt shows a run of ``on_transfer``, so a request is blamed for that only if a
+trial proves it.
 """
 
 from bisect import bisect_left
@@ -64,13 +65,15 @@ def culprit_in(
         return varies(replace(block.batch, requests=block.batch.requests[: suspect.position + 1]))
 
     suspects = [suspect for suspect in _suspects(block, programs) if suspect.position <= last]
-    if not suspects:
-        return None
     first = bisect_left(suspects, True, key=varies_up_to)
     if first < len(suspects):
         suspects = [each for each in suspects if each.position == suspects[first].position]
-    elif suspects[-1].position == last:
-        suspects = [each for each in suspects if each.position == last]
+    else:
+        suspects = [each for each in suspects if each.method != "on_transfer"]
+        if not suspects:
+            return None
+        if suspects[-1].position == last:
+            suspects = [each for each in suspects if each.position == last]
     names = " or ".join(_name(suspect, block) for suspect in suspects[:SUSPECTS_SHOWN])
     if len(suspects) > SUSPECTS_SHOWN:
         names += " or a later call"
@@ -101,6 +104,10 @@ def _suspects(block: Block, programs: Mapping[str, ContractProgram]) -> list[Sus
             suspects += [Suspect(receipt.index, program, "on_day") for program in daily]
         elif ended := notes_in(receipt.data, ENDED_HOLD, EndedHold):
             suspects.append(Suspect(receipt.index, programs[ended[0].contract], "on_hold_ended"))
+        if not isinstance(body, ContractCall):
+            # Any request may move a series, if only by letting a queued trade settle.
+            judges = (each for each in programs.values() if each.has_hook("on_transfer"))
+            suspects += (Suspect(receipt.index, each, "on_transfer") for each in judges)
     return suspects
 
 

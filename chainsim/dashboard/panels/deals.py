@@ -113,7 +113,7 @@ def receipt_lines(scene: Scene, business: Business) -> Iterator[Line]:
         for lapse in limit_lapses(receipt.data).values():
             buyer = scene.info.party(subjects.owners.get(lapse.account, lapse.account))
             reason = refusal_line(lapse.code, lapse.detail, None, subjects)
-            brief = _holder_limit_text(lapse.detail, subjects)
+            brief = _holder_limit_text(lapse.detail, subjects) or reason
             yield Line(
                 "lapsed", [f"the allotment to {buyer} lapses: {reason}", f"{buyer}, {brief}"]
             )

@@ -22,7 +22,7 @@ from consensus.declaring.lookup import declaration_of
 from consensus.messages import Batch
 from consensus.support.decimals import standard_context
 from nodes.ledger.execution import Ledger
-from nodes.ledger.settlement.contract_calls import PROGRAMS
+from nodes.ledger.programs import PROGRAMS
 
 MAX_STEP_S: Final = 120
 """The wall time after which this process gives up on an import or a block. The guard of users' code

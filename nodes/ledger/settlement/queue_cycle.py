@@ -42,6 +42,7 @@ def run(block: BlockScope) -> Actions:
         state.agenda = Agenda((kind, id_) for kind, name in kinds for id_ in state.group((name,)))
     agenda = state.agenda
     agenda.update(agenda.unseen.union(block.changes), block.get)
+    agenda.begin_block()
     for type_name, ctx in _run_cycle(block, agenda):
         yield type_name, ctx
         agenda.update(ctx.keys, block.get)

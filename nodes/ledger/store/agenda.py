@@ -24,6 +24,8 @@ type Blockers = Mapping[Key, int]
 """The state keys that block a payment or trade, each with the ``level`` that its entry must reach.
 0 means that any change of the entry may help."""
 WAITING: Final = ("QUEUED", "MATCHED")
+CLOCK: Final[Key] = ("clock",)
+"""Stands among ``Blockers`` for the block's time, by which a contract may refuse a trade."""
 
 
 def level(value: object) -> int:
@@ -65,9 +67,12 @@ class Agenda:
             if self._sleepers:
                 self._wake_blocked(key, level(value))
                 # A sleeper may also wait for a change in an index that lists this entry.
-                if value is not None:
-                    for index, _ in groups_of(key, value):
-                        self._wake_blocked(index, 0)
+                for index, _ in groups_of(key, value):
+                    self._wake_blocked(index, 0)
+
+    def begin_block(self) -> None:
+        """Mark for retry all that the time has blocked."""
+        self._wake_blocked(CLOCK, 0)
 
     @property
     def has_awake_trades(self) -> bool:

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from chainsim import Refused, open_run
-from nodes.ledger.settlement.contract_calls import PROGRAMS
+from nodes.ledger.programs import PROGRAMS
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,8 @@ from msgspec.structs import replace
 from chainsim.contracts import Blocked, Contract, Hold, Money, Table, call
 from nodes.ledger.contracts.program import ContractProgram, marked_methods
 from nodes.ledger.genesis import Genesis, OpeningBalance, Policies
-from nodes.ledger.settlement.contract_calls import PROGRAMS, ContractCall
+from nodes.ledger.programs import PROGRAMS
+from nodes.ledger.settlement.contract_calls import ContractCall
 from nodes.ledger.values.contract_records import RESULT, DeployedContract
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import Account, Rules

@@ -1,0 +1,46 @@
+"""A contract that only judges transfers, in whole runs."""
+
+from itertools import count
+
+import pytest
+
+import chainsim
+from chainsim.contracts import Contract
+from consensus.errors import Nondeterminism
+from tests.simulation.contracts.till import till
+
+TICKETS = count()
+
+
+class NotElm(Contract):
+    def on_transfer(self, _giver, taker, _amount):
+        self.require(taker != "elm", "elm may not hold it")
+
+
+class Moody(Contract):
+    def on_transfer(self, _giver, _taker, amount):
+        self.require(amount.amount < 0, f"ticket {next(TICKETS)}")
+
+
+def governed(kind, *steps):
+    scenario = till(contracts={"gate": {"code": f"{__name__}:{kind}"}}, steps=list(steps))
+    genesis = scenario["genesis"]
+    genesis["series"][0]["contract"] = "gate"
+    genesis["parties"][-1]["balance"].append("2m USD BILL")
+    genesis["parties"] += ({"id": id_, "role": "bank"} for id_ in ("elm", "fir"))
+    return scenario
+
+
+def gift(to):
+    return {"at": "1s", "pay": "1m USD BILL", "from": "ash", "to": to}
+
+
+def test_a_contract_without_calls_refuses_one_of_two_transfers():
+    run = chainsim.run(governed("NotElm", gift("elm"), gift("fir")))
+    assert sorted(run.transactions["code"]) == ["E_CONTRACT", "OK"]
+    assert all(check.ok for check in run.summary.checks)
+
+
+def test_a_hook_that_gives_two_answers_is_blamed():
+    with pytest.raises(Nondeterminism, match=r"gate\.on_transfer \(TRANSFER"):
+        chainsim.run(governed("Moody", gift("fir")))
