@@ -4,7 +4,8 @@ A coupon goes to the accounts that hold the bond on its *record date*. If a sale
 settles later, the buyer has a *market claim*: the seller must pass the coupon on. ``Cum`` ("cum
 coupon") is the first coupon that a trade's buyer gets. The rules are in nodes/ledger/README.md,
 "Coupons". A coupon is paid out over several transactions, in the order of account ids, so it may
-already have reached one side of a trade (``has_paid``) and not the other.
+already have reached one side of a trade (``has_paid``) and not the other. An income that a contract
+has declared (``declared.py``) is treated as a coupon, with a rate of its own.
 
 Functions that take an ``AuditStep`` note in it the balance changes that the transaction's receipt
 must have, and yield *objections*: reasons why the ledger should have refused the transaction.
@@ -37,6 +38,8 @@ RECORD_HORIZON: Final = timedelta(days=400)
 def earned(security: Security, coupon: DueCoupon, quantity: int) -> int:
     """The coupon on ``quantity`` of face value."""
     series, quantity = security.terms, max(quantity, 0)
+    if coupon.rate is not None:
+        return terms.half_up(quantity * coupon.rate)
     rate = terms.coupon_rate(series, coupon.number)
     if terms.term(series, "round_per_unit"):
         return (
@@ -83,6 +86,8 @@ def buyer_gets_coupon(
     ``cum`` decides if it ``binds``, which it does except under old ledger rules. Otherwise the
     buyer gets the coupon if ``due`` is None or no later than the record date.
     """
+    if coupon.rate is not None:  # No deal knew of a declared income when it fixed ``cum``.
+        return due is None or due <= coupon.recorded
     if cum is not None and cum.binds:
         return coupon.number >= cum.first
     if due is None or due <= coupon.recorded:
@@ -115,6 +120,13 @@ def record_due(books: Books, security: Security, today: date, first_payment: dat
 def record(books: Books, security: Security, number: int, day: date, with_claims: bool) -> None:
     """Snapshot the holdings and freezes for a coupon on its record ``day``. ``with_claims`` also
     notes the market claims of the trades that are pending."""
+    coupon = security.coupons[number] = snapshot(books, security, number, day)
+    if with_claims:
+        claim_for_pending_trades(books, security, coupon)
+
+
+def snapshot(books: Books, security: Security, number: int, day: date) -> DueCoupon:
+    """The present holdings and their freezes, as those of coupon ``number`` on ``day``."""
     id_ = security.terms.id
     held = {account: books.held(account, id_) for account in security.holders}
     orders = {
@@ -122,19 +134,28 @@ def record(books: Books, security: Security, number: int, day: date, with_claims
         for account in held
         if books.orders.get((account, id_))
     }
-    coupon = DueCoupon(number, day, held, orders, SortedDict.fromkeys(held, 0))
-    security.coupons[number] = coupon
-    left = dict(held)
-    if not with_claims:
-        return
+    return DueCoupon(number, day, held, orders, SortedDict.fromkeys(held, 0))
+
+
+def claim_for_pending_trades(books: Books, security: Security, coupon: DueCoupon) -> None:
+    """Note the market claims of the trades that are due but unsettled on a coupon's record date."""
+    left = dict(coupon.held)
     for _, trade in sorted(security.trades.items()):
+        if _is_redeemed(security, trade):
+            continue
         if trade.accepted and buyer_gets_coupon(books, security, coupon, trade.due, trade.cum):
             seller = trade.delivery.source
             before = left.get(seller, 0)
             after = left[seller] = before - trade.delivery.amount.amount
             if claim := earned(security, coupon, before) - earned(security, coupon, after):
-                trade.claims[number] = claim
+                trade.claims[coupon.number] = claim
                 books.claiming[trade.id] = trade
+
+
+def _is_redeemed(security: Security, trade: Trade) -> bool:
+    """Whether a trade delivers the cash of redeemed units, in a series whose contract may redeem
+    at any time and price. That cash earns no further coupon or income."""
+    return bool(security.terms.contract) and trade.delivery.amount.asset != security.terms.id
 
 
 def credit_frozen(
@@ -165,6 +186,18 @@ def note_earned(books: Books, series: Series, account: str, shares: Orders) -> N
             books.earned[account, series.currency].append(Earned(order, share, series.id))
 
 
+def pay_holder(
+    step: AuditStep, security: Security, coupon: DueCoupon, account: str, amount: int
+) -> None:
+    """Expect the postings that pay an account its entitlement ``amount``, taxed and part frozen."""
+    books, series = step.books, security.terms
+    frozen = frozen_part(books, security, coupon, account)
+    frozen = taxes.pay_income(step, series, account, amount, coupon.number, frozen)
+    if orders := coupon.orders.get(account):
+        shares = credit_frozen(step, account, series.currency, frozen, orders)
+        note_earned(books, series, account, shares)
+
+
 def _adjust_entitlement(step: AuditStep, coupon: DueCoupon, account: str, amount: int) -> None:
     """Add ``amount`` to an account's entitlement to ``coupon``, if the transaction succeeded."""
     if step.succeeded:
@@ -186,7 +219,8 @@ def _attached(
 ) -> tuple[int, int]:
     """Return the coupon that goes with ``quantity`` of an account's bonds, and the entitlement that
     the account has available to pass on."""
-    held, rate = coupon.held.get(account, 0), terms.coupon_rate(security.terms, coupon.number)
+    held = coupon.held.get(account, 0)
+    rate = terms.coupon_rate(security.terms, coupon.number) if coupon.rate is None else coupon.rate
     amount = earned(security, coupon, held) - earned(security, coupon, held - quantity)
     books = step.books
     available = unpromised_coupon(books, security, coupon, account, step.released)
@@ -208,10 +242,11 @@ def coupons_owed_to_buyer(books: Books, trade: Trade) -> list[DueCoupon]:
     _, matched_on = books.matched.get(trade.id, (0, None))
     due = trade.due or matched_on
     is_dated = due is not None and books.rules.late_market_claims
+    is_dated = is_dated and not _is_redeemed(security, trade)
     return [
         coupon
-        for number, coupon in security.coupons.items()
-        if number in trade.claims
+        for coupon in security.recorded()
+        if coupon.number in trade.claims
         or (is_dated and buyer_gets_coupon(books, security, coupon, due, trade.cum))
     ]
 
@@ -284,7 +319,7 @@ def deliver_issue(step: AuditStep, security: Security, issue: Delivery) -> Objec
     issuer, currency = series.issuer_account, series.currency
     step.deliveries.append(issue)
     taxes.issued(step, series, buyer, issue.face, issue.cash)
-    for coupon in security.coupons.values():
+    for coupon in security.recorded():
         if buyer_gets_coupon(step.books, security, coupon, issue.due, issue.cum):
             amount = earned(security, coupon, issue.face)
             step.books.counts["claims"] += int(step.succeeded)
@@ -298,7 +333,7 @@ def deliver_issue(step: AuditStep, security: Security, issue: Delivery) -> Objec
 
 def move_seized_coupons(step: AuditStep, security: Security, body: ForcedTransfer) -> Objections:
     """Move the unpaid coupons of seized securities to the account that receives them."""
-    for coupon in security.coupons.values():
+    for coupon in security.recorded():
         if coupon.has_paid(body.source):
             continue
         amount = min(_attached(step, security, coupon, body.source, body.amount.amount))

@@ -15,7 +15,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.money import coupon_books, eligibility, holds, taxes, terms
+from chainsim.checks.money import coupon_books, holds, terms
 from chainsim.checks.money.audit_step import (
     COUPONS,
     ENTITLEMENTS,
@@ -51,8 +51,8 @@ class Entitlements(MoneyProperty):
         return [
             coupon
             for security in books.securities.values()
-            for coupon in security.coupons.values()
-            if _is_due(books, security, coupon.number)
+            for coupon in security.recorded()
+            if coupon.rate is not None or _is_due(books, security, coupon.number)
         ]
 
     def empty(self) -> str:
@@ -107,23 +107,14 @@ def _pay(step: AuditStep, body: CouponPay) -> Objections:
         return
     if not coupon.declared:
         yield Objection(COUPONS, "the coupon is not declared")
-    issuer, currency = security.terms.issuer_account, security.terms.currency
     unpaid = coupon_books.unpaid(books, security, coupon)
     # One transaction pays a page of at most ``limit`` holders, in the order of their ids.
     page = list(islice(unpaid, body.limit))
     total = sum(amount for _, amount in page)
-    if books.rules.holders_precede_holds:
-        holds.end_holds(step, issuer, currency, total)
-    yield from eligibility.may_spend(step, ENTITLEMENTS, issuer, currency, total)
-    step.post(issuer, currency, -total)
+    yield from holds.debit_issuer(step, ENTITLEMENTS, security.terms, total)
     for account, amount in page:
-        frozen = coupon_books.frozen_part(books, security, coupon, account)
-        tax = taxes.pay_income(step, security.terms, account, amount, coupon.number, [frozen])
-        frozen = taxes.net_of_tax(frozen, amount, tax)
-        if orders := coupon.orders.get(account):
-            shares = coupon_books.credit_frozen(step, account, currency, frozen, orders)
-            coupon_books.note_earned(books, security.terms, account, shares)
-    step.results["paid"] = Amount(total, currency)
+        coupon_books.pay_holder(step, security, coupon, account, amount)
+    step.results["paid"] = Amount(total, security.terms.currency)
     if step.succeeded:
         coupon.is_over = next(unpaid, None) is None
         coupon.last = page[-1][0] if page else coupon.last

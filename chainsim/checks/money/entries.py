@@ -22,6 +22,7 @@ from chainsim.checks.money.census import Census
 from chainsim.checks.money.wakeups import Holding, Position
 from chainsim.checks.results import Numbers
 from nodes.ledger.transactions import Bid, BidReveal, Leg, OfferOpen, PaymentQueue
+from nodes.ledger.values.contract_records import Declared
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import Series
 
@@ -72,7 +73,8 @@ class Income(NamedTuple):
     receipt: Receipt
     series: str
     number: int
-    """The coupon's number; 0 for a redemption."""
+    """The coupon's number; 0 for the redemption at maturity. A payment that a contract has declared
+    has its ``coupon_number``."""
     payer: str
     """The issuer's account or, for a market claim, the seller's."""
     payee: str
@@ -86,6 +88,8 @@ class Income(NamedTuple):
     """The account that the cash enters: the owner's cash account, or else ``payee`` itself."""
     retained: int = 0
     """The frozen or reserved part of the net amount, which stays in the payee's own account."""
+    units: int = 0
+    """The amount of the series that a redemption takes."""
 
 
 class Trade(msgspec.Struct):
@@ -156,9 +160,20 @@ class DueCoupon(msgspec.Struct):
     is_over: bool = False
     is_inherited: bool = False
     """Whether the record date had passed when a recovery began this chain."""
+    rate: Fraction | None = None
+    """Set for an income that a contract has declared: the cash that a minor unit earns."""
 
     def has_paid(self, account: str) -> bool:
         return self.is_over or account <= self.last
+
+
+class Redeeming(msgspec.Struct):
+    """The progress of a declared redemption, between its first page and its last."""
+
+    uncounted: dict[str, int]
+    """Account -> its units that existed at the first page, and that no page has counted yet."""
+    last: str = ""
+    """The highest account that a page has covered."""
 
 
 class Security(msgspec.Struct):
@@ -190,6 +205,18 @@ class Security(msgspec.Struct):
     """The owners of the series; None unless it has limits on holders."""
     holding_periods: dict[str, dict[date, int]] = field(default_factory=dict)
     """Minimum holding periods: investor -> the first day on which it may sell -> the amount."""
+    declared: dict[int, Declared] = field(default_factory=dict)
+    """All payments that the series' contract has declared, by their number."""
+    unpaid: list[Declared] = field(default_factory=list)
+    """The declared payments that are not complete, in the order of payment."""
+    incomes: dict[int, DueCoupon] = field(default_factory=dict)
+    """The declared incomes whose record date has passed, by their ``coupon_number``."""
+    last_close: DueCoupon | None = None
+    """The holdings when today began. Only a series that names a contract has them."""
+
+    def recorded(self) -> list[DueCoupon]:
+        """The coupons, and then the declared incomes, whose record date has passed."""
+        return [*self.coupons.values(), *(income for _, income in sorted(self.incomes.items()))]
 
 
 class BookEntry(msgspec.Struct):

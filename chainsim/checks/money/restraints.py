@@ -30,23 +30,24 @@ from chainsim.checks.money.audit_step import (
     Rule,
 )
 from chainsim.checks.money.entries import Orders, Security
+from chainsim.checks.money.taxes import OWED_BY_ISSUERS
 from nodes.ledger.transactions import (
     ForcedTransfer,
     FreezeOrder,
     PartyBar,
     PartyReadmit,
+    PayDue,
     Redeem,
     UnfreezeOrder,
 )
 from nodes.ledger.values.records import CENTRAL_BANK, EXCHANGE, LICENSOR, MINISTRY, REGISTRAR
 
-UNFREEZES: Final = ("UNFREEZE", "FORCED_TRANSFER", "REDEEM")
+UNFREEZES: Final = ("UNFREEZE", "FORCED_TRANSFER", "PAY_DUE", "REDEEM")
 """Transaction types that may reduce a frozen quantity."""
-MAY_DEBIT_FROZEN: Final = ("FORCED_TRANSFER", "REDEEM")
+MAY_DEBIT_FROZEN: Final = ("FORCED_TRANSFER", "PAY_DUE", "REDEEM")
 """Transaction types that may debit a frozen account."""
 TRADES: Final = ("DVP_SETTLE", "CONTRACT_CALL")
 """The types in which a seller passes on a coupon whose tax was withheld earlier."""
-OWED_BY_ISSUERS: Final = ("COUPON_PAY", "REDEEM")
 OUTSIDE_THE_MARKET: Final = (*OWED_BY_ISSUERS, "FORCED_TRANSFER", "CASH_BURN", "COMMODITY_REDEEM")
 """Transaction types that may change the holdings of a barred party."""
 
@@ -62,7 +63,7 @@ class Restraints(MoneyProperty):
     def on_postings(self, step: AuditStep) -> Iterator[Words]:
         """Yield a violation for each balance change that a freeze, bar or licence forbids."""
         books, type_name = self.books, step.receipt.type
-        redeemed = step.body.series if isinstance(step.body, Redeem) else None
+        redeemed = step.body.series if isinstance(step.body, Redeem | PayDue) else None
         is_escape = self._escapes_freeze(step)
         for posting in step.receipt.postings:
             account, asset = posting.account, posting.asset
@@ -197,6 +198,7 @@ def _unfreeze(step: AuditStep, body: UnfreezeOrder) -> Objections:
                 _thaw(step, account, currency, order, coupons)
         for orders in _on_unpaid_coupons([security] if security else [], account):
             orders.pop(order, None)
+        _lift_at_last_close([security] if security else [], account, order)
 
 
 def _thaw(step: AuditStep, account: str, asset: str, order: tuple[str, str], amount: int) -> None:
@@ -230,6 +232,8 @@ def _lift(step: AuditStep, body: UnfreezeOrder) -> Objections:
         return
     for orders in on_coupons:
         del orders[order]
+    for account in accounts:
+        _lift_at_last_close(books.securities.values(), account, order)
     for target in full:
         books.full_freezes[target].remove(order)
         if not books.full_freezes[target]:
@@ -239,9 +243,18 @@ def _lift(step: AuditStep, body: UnfreezeOrder) -> Objections:
 def _on_unpaid_coupons(securities: Iterable[Security], account: str) -> Iterator[Orders]:
     """Yield the freeze orders on each recorded coupon that the account has yet to be paid."""
     for security in securities:
-        for coupon in security.coupons.values():
+        for coupon in security.recorded():
             if not coupon.is_over and account > coupon.last and account in coupon.orders:
                 yield coupon.orders[account]
+
+
+def _lift_at_last_close(
+    securities: Iterable[Security], account: str, order: tuple[str, str]
+) -> None:
+    """Keep a lifted order from freezing an income that a contract declares later today."""
+    for security in securities:
+        if security.last_close:
+            security.last_close.orders.get(account, {}).pop(order, None)
 
 
 def _force(step: AuditStep, body: ForcedTransfer) -> Objections:

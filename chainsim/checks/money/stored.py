@@ -20,7 +20,7 @@ from msgspec.structs import astuple
 
 from chainsim.checks.money import terms
 from chainsim.checks.money.books import FOREIGN, Books
-from chainsim.checks.money.entries import Auction
+from chainsim.checks.money.entries import Auction, Security
 from chainsim.checks.money.programme_cap import miscount_problems
 from nodes.ledger.values.contract_records import serial_key
 from nodes.ledger.values.records import Stopped
@@ -75,6 +75,7 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "day": attrgetter("date"),
     "debt": int,
     "debt-price": astuple,
+    "declared": lambda declared: declared,
     "dvp": lambda trade: (
         (trade.status, trade.clock_us, trade.delivery.amount, trade.payment.amount)
         if trade.status in ("PROPOSED", "ACCEPTED", "MATCHED")
@@ -101,6 +102,7 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
     ),
     "placement": astuple,
     "halted": lambda halt: "with redemptions" if halt.stops_redemptions else "trading",
+    "payable": astuple,
     "payment": lambda payment: (
         (payment.status, payment.clock_us, bool(payment.urgent))
         if payment.status == "QUEUED"
@@ -199,6 +201,7 @@ def _expected_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[t
         for number, due in security.coupons.items():
             yield ("coupon", id_, str(number)), due.declared and (due.last, due.is_over)
         yield ("redeemed", id_), security.redeemed
+        yield from _expected_payments(books, security)
         if census := security.census:
             yield ("tally", id_), (census.home, census.abroad, census.investors)
         for owner, periods in security.holding_periods.items():
@@ -220,6 +223,17 @@ def _expected_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[t
     yield from ((("debt", *key), debt) for key, debt in books.debts.items())
     yield from ((("title", title), True) for title in books.titles)
     yield from ((("bar", serial), series) for serial, series in books.bars.items())
+
+
+def _expected_payments(books: Books, security: Security) -> Iterator[tuple[Key, object]]:
+    """The payments that a series' contract has declared, and how far they are paid."""
+    id_, unpaid = security.terms.id, tuple(security.unpaid)
+    for number, declared in security.declared.items():
+        yield ("declared", id_, serial_key(number)), declared
+    income = security.incomes.get(unpaid[0].coupon_number) if unpaid else None
+    running = income or books.redeeming.get(id_)
+    count = len(security.declared)
+    yield ("payable", id_), count and (count, unpaid, running.last if running else "")
 
 
 def _expected_market(books: Books) -> Iterator[tuple[Key, object]]:

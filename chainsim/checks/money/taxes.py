@@ -26,6 +26,8 @@ from scenarios.values.money import Amount
 
 MAX_HOLDERS: Final = 256
 """Maximum number of parties that may have their own tax rate for one series."""
+OWED_BY_ISSUERS: Final = ("COUPON_PAY", "PAY_DUE", "REDEEM")
+"""The transaction types in which an issuer pays its holders."""
 
 
 def owed(books: Books, series: Series, account: str, income: int) -> int:
@@ -54,27 +56,38 @@ def set_rate(step: AuditStep, body: TaxRateSet) -> Objections:
 
 
 def pay_income(
+    step: AuditStep, series: Series, account: str, gross: int, number: int, frozen: int = 0
+) -> int:
+    """Note the postings that pay coupon ``number``, apart from its ``frozen`` part. Return what is
+    left of that part after tax, which the caller posts itself."""
+    tax = owed(step.books, series, account, gross)
+    retained = net_of_tax(frozen, gross, tax)
+    credit_holder(step, series, account, number, gross=gross, tax=tax, retained=retained)
+    return retained
+
+
+def credit_holder(
     step: AuditStep,
     series: Series,
     account: str,
+    number: int,
+    *,
     gross: int,
-    number: int = 0,
-    bound: Iterable[int] = (),
-) -> int:
-    """Note the postings that pay coupon ``number`` (0 for the redemption), and return the tax.
+    tax: int,
+    retained: int,
+    units: int = 0,
+) -> None:
+    """Note the postings of a holder's coupon or redemption; ``Income`` explains the arguments.
 
-    The tax goes to the tax account, and the rest to the holder. ``bound`` lists the frozen or
-    reserved parts of ``gross``, which the caller posts itself.
+    The tax goes to the tax account, and the rest to the holder. The caller posts ``retained``.
     """
     books, issuer = step.books, series.issuer_account
-    tax = owed(books, series, account, gross if number else books.discounts[account, series.id])
     if tax and series.tax:
         step.post(series.tax.account, series.currency, tax)
     # A *claim* is a coupon that is paid outside the regular payment, as to the buyer in a trade.
-    is_claim = step.receipt.type not in ("COUPON_PAY", "REDEEM")
+    is_claim = step.receipt.type not in OWED_BY_ISSUERS
     if tax and not is_claim:
         step.results[f"tax.{account}"] = Amount(tax, series.currency)
-    retained = sum(net_of_tax(part, gross, tax) for part in bound)
     free = gross - tax - retained
     credited = books.paid_into(account) if free else account
     step.post(credited, series.currency, free)
@@ -91,13 +104,13 @@ def pay_income(
             debited=issuer,
             credited=credited,
             retained=retained,
+            units=units,
         )
     )
-    return tax
 
 
 def net_of_tax(part: int, gross: int, tax: int) -> int:
-    """A frozen or reserved part of a payment, less its share of the tax."""
+    """A frozen part of a coupon, less its share of the tax."""
     if not tax:
         return part
     tax_on_part = -(-tax * part // gross)  # rounded up
@@ -110,10 +123,19 @@ def issued(step: AuditStep, series: Series, account: str, face: int, cash: int) 
         step.books.discounts[account, series.id] += face - cash
 
 
+def burn_discount(books: Books, holding: tuple[str, str], held: int, parts: Iterable[int]) -> None:
+    """Drop the discount of units that a redemption takes out of ``held``. It is rounded once for
+    each of the ``parts`` of the balance that they leave."""
+    for units in parts:
+        if units and books.discounts[holding]:
+            books.discounts[holding] -= books.discounts[holding] * units // held
+        held -= units
+
+
 def move_discounts(step: AuditStep) -> None:
     """Move discounts pro rata with the bills that a receipt moves. Call before it is posted."""
     books, changes = step.books, Counter[tuple[str, str]]()
-    if books.discounts:
+    if books.discounts and step.receipt.type not in OWED_BY_ISSUERS:  # see ``burn_discount``
         for posting in step.receipt.postings:
             changes[posting.account, posting.asset] += posting.delta
     for (source, asset), delta in changes.items():

@@ -102,6 +102,7 @@ class AuditRules:
         self.moves_end_holds: Final = version >= RULES_V14
         self.cap_rounded_once: Final = version >= RULES_V14
         self.abroad_as_settled: Final = version >= RULES_V14
+        self.governed_series: Final = version >= RULES_V14
 
 
 rules_of: Final = cache(AuditRules)
