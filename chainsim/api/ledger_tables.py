@@ -263,7 +263,7 @@ class Ledger:
         for body in self._read(queries.defined_series):
             series.append((body["id"], body["instrument"], body.get("currency", PKR)))
         units = {code: code for code in genesis.currencies}
-        units |= {name: code for name, instrument, code in series if instrument != "commodity"}
+        units |= {name: code for name, kind, code in series if kind not in ("commodity", "token")}
         return {
             asset: decimal_places_of(code, dict(genesis.decimals)) for asset, code in units.items()
         }

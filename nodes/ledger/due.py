@@ -168,6 +168,7 @@ def _fixing_steps(ledger: Ledger, live: list[Series], day: date) -> Iterator[Due
     genesis = ledger.genesis
     if not genesis.policies.has_cap:
         return
+    live = [series for series in live if series.id not in genesis.outside_programme]
     currencies = {genesis.currency if series.metal else series.currency for series in live}
     for currency in sorted(currencies - {USD}):
         fix = ledger.get(*latest_fx_key(genesis, currency))

@@ -124,6 +124,14 @@ class Programme(Shown, frozen=True, kw_only=True):
     value_peak: ValuePeak | None = None
     """The highest market value up to that block; None if blocks are missing, or if no outstanding
     token ever had a known value."""
+    outside: tuple[str, ...] = ()
+    """The series of the instrument ``token`` or of a private issuer. They count neither towards the
+    cap, nor in ``market_value`` and ``value_peak``."""
+
+    @property
+    def counted_values(self) -> list[TokenValue]:
+        """The values that add up to ``market_value``."""
+        return [value for value in self.values if value.quantity.asset not in self.outside]
 
     @property
     def values(self) -> list[TokenValue]:
@@ -189,6 +197,7 @@ def programme_of(
         exchanges=tuple(Exchange(firm.id, firm.name, firm.licence) for firm in firms),
         custody=custody_in(state),
         cap_peak=by_day.cap_use.peak if by_day and by_day.cap_use else None,
+        outside=tuple(sorted(state.genesis.outside_programme)),
     )
     if by_day is None or by_day.market_value is None:
         return programme
@@ -200,8 +209,8 @@ def _with_values(programme: Programme, history: ValueHistory, home_currency: str
         replace(token, value=token_value(history.prices, token.outstanding, home_currency))
         for token in programme.tokens
     )
-    total = total_value([token.value for token in tokens if token.value])
-    return replace(programme, tokens=tokens, market_value=total, value_peak=history.peak)
+    programme = replace(programme, tokens=tokens, value_peak=history.peak)
+    return replace(programme, market_value=total_value(programme.counted_values))
 
 
 def stored_programme(
@@ -302,7 +311,7 @@ def _token(
 
 
 def asset_class_of(series: Series) -> str:
-    """``bill``, ``bond``, ``sukuk`` or ``commodity``."""
+    """``bill``, ``bond``, ``sukuk``, ``commodity`` or ``token``."""
     # MTB is a Market Treasury Bill, and PIB a Pakistan Investment Bond.
     return {"mtb": "bill", "pib": "bond"}.get(series.instrument, series.instrument)
 

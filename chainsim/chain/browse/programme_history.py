@@ -163,7 +163,7 @@ class ProgrammeHistory:
         parts = parts_by_day[0].total()
         after_block = {0: whole_cents(parts)}
         for height, series, _, data in lookup.supply_changes(self._database):
-            if series not in self._series:
+            if series not in self._series or series in self._state.genesis.outside_programme:
                 continue
             # A transaction issues or redeems only one token, so the whole change is that token's.
             noted = noted_total(msgspec.json.decode(data))

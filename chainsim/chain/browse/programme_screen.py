@@ -170,7 +170,9 @@ def _value_lines(value: Programme) -> Iterator[str]:
             return ""
         return f" ({percent_up(amount.minor, value.cap.minor)} of the cap)"
 
-    yield f"The market value is {total_text(value.values)}{share_of_cap(total)}."
+    if not value.counted_values:
+        return
+    yield f"The market value is {total_text(value.counted_values)}{share_of_cap(total)}."
     if peak and peak.value.minor > (total.minor if total else 0):
         yield f"It peaked at {_cash(peak.value)}{share_of_cap(peak.value)}, {_when(peak)}."
 
@@ -223,8 +225,16 @@ def _remarks(value: Programme) -> Iterator[str]:
         names = {limit.name for limit in value.limits}
         exception = ", except by a limit" if "max_abroad" in names else ""
         yield f"Some holders have no country, and are not counted as abroad{exception}."
-    if outside := [token.id for token in held if token.cap_used and not token.cap_used.minor]:
-        yield f"The cap doesn't count the opening holdings of {', '.join(first_few(outside))}."
+    uncounted = (token.id for token in held if token.cap_used and not token.cap_used.minor)
+    if unrated := [id_ for id_ in uncounted if id_ not in value.outside]:
+        yield f"The cap doesn't count the opening holdings of {', '.join(first_few(unrated))}."
+    if value.outside:
+        totals = (
+            "The cap and the total market value leave"
+            if value.cap
+            else "The total market value leaves"
+        )
+        yield f"{totals} out tokens and private issues: {', '.join(first_few(value.outside))}."
 
 
 def _cash(amount: Amount) -> str:

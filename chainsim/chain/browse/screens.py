@@ -331,7 +331,9 @@ def _term_rows(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]
     yield from ((name, terms[name]) for name in ("name", "isin", "underlying"))
     # The field ``metal`` names any commodity, and is empty for a bond.
     is_metal = commodity_unit(terms["metal"], None) == OUNCES
-    yield "metal" if is_metal else "commodity", terms["metal"]
+    if terms["instrument"] != "token":
+        yield "metal" if is_metal else "commodity", terms["metal"]
+    yield "contract", terms.get("contract", "")
     yield "issuer", _account_link(terms["issuer_account"], source)
     yield "issued", terms["issue_date"]
     yield "denomination", money(source, source.amount(terms["denomination"], asset.id))

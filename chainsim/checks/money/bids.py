@@ -52,6 +52,7 @@ def _open(step: AuditStep, body: AuctionOpen) -> Objections:
         yield Objection(AUCTIONS, "auction {} exists", body.id)
     if series.metal or not series.issue_date <= due < series.maturity_date:
         raise Unknown(f"{series.id} can't be auctioned for {due}")
+    yield from securities.check_not_private(books, security)
     if series.sealed and body.closes_at_us is None:
         yield Objection(AUCTIONS, "sealed bids have no closing time")
     yield from eligibility.check_whole_units(books, series.id, body.target)

@@ -92,6 +92,8 @@ def _draw(step: AuditStep, body: CreditDraw) -> Objections:
     value_e4, haircut_e4 = books.collateral.get(series.id, (0, 0))
     if not value_e4 or haircut_e4 == PAR_E4:
         yield Objection(SECURITIES, "{} is not eligible as collateral", series.id)
+    if books.is_own_private_debt(step.sender, series.id):
+        yield Objection(SECURITIES, "{} pledges its own debt", step.sender)
     if body.face:
         face = body.face
         yield from eligibility.check_whole_units(books, series.id, face)

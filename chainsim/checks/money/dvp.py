@@ -141,6 +141,9 @@ def may_agree(step: AuditStep, trade: Trade) -> Objections:
     security = step.books.securities.get(trade.series)
     if step.books.party(step.sender).role == MINISTRY and security and not security.terms.metal:
         yield Objection(CONSENT, "the ministry trades its own debt")
+    for side in (trade.proposer, trade.counterparty):
+        if step.books.is_own_private_debt(side, trade.series):
+            yield Objection(CONSENT, "{} trades its own debt", side)
 
 
 def _propose(step: AuditStep, body: DvpPropose) -> Objections:

@@ -10,6 +10,7 @@ A passing check shows the ledger's total.
 from collections import Counter
 from collections.abc import Iterator
 from fractions import Fraction
+from typing import Final
 
 from chainsim.checks.base import Words
 from chainsim.checks.context import CheckContext
@@ -24,6 +25,9 @@ from chainsim.checks.money.audit_step import (
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.terms import cents_up
 from chainsim.support.text.amounts import amount
+
+TOTAL_NOTE: Final = "programme_cents"
+"""The name under which a receipt notes the ledger's new total."""
 
 
 class ProgrammeCap(MoneyProperty):
@@ -59,7 +63,7 @@ class ProgrammeCap(MoneyProperty):
         because the scenario gives them no dollar rate (``per_usd``). Empty if there are none."""
         books = self.books
         unrated = {balance.asset for balance in books.genesis.balances if not balance.fx_rate_e4}
-        series = sorted(unrated & books.securities.keys())
+        series = sorted((unrated & books.securities.keys()) - books.genesis.outside_programme)
         named = ", ".join(series) if len(series) <= 3 else f"{len(series)} series"
         return f"; opening holdings of {named} don't count without per_usd" if series else ""
 
@@ -75,7 +79,7 @@ class ProgrammeCap(MoneyProperty):
             return
         for asset, moved in changes.items():
             self._move(step, asset, moved)
-        ledger_cents = dict(step.receipt.data).get("programme_cents")
+        ledger_cents = dict(step.receipt.data).get(TOTAL_NOTE)
         if ledger_cents is not None:
             self._highest = max(self._highest, int(ledger_cents))
             yield from miscount_problems(books, int(ledger_cents))

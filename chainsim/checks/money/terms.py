@@ -56,6 +56,7 @@ PRESETS: Final[dict[str, dict[str, Any]]] = {
     "bill": {"coupon_type": "zero", "day_count": "ACT/360", "yield_basis": "simple"},
     "mtb": {"coupon_type": "zero", "day_count": "ACT/365", "yield_basis": "simple"},
     "commodity": {"coupon_type": "zero"},
+    "token": {"coupon_type": "zero"},
     "sukuk": {
         "day_count": "ACT/365", "yield_day_count": "ACT/ACT-ICMA",
         "bids": "coupon", "pricing": "uniform",
@@ -148,7 +149,7 @@ def first_coupon(series: Series, due: date, closed: Closed) -> int:
 
 def is_discount_taxed(series: Series) -> bool:
     """Whether the discount of the series is taxed at redemption."""
-    return bool(series.tax) and term(series, "coupon_type") == "zero"
+    return bool(series.tax) and not series.is_token and term(series, "coupon_type") == "zero"
 
 
 def _months_later(day: date, months: int, month_end: bool = False) -> date:

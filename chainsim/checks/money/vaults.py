@@ -26,13 +26,18 @@ from chainsim.checks.money.audit_step import (
 )
 from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import Security
-from chainsim.checks.money.securities import backed, cap_cents_per_unit, may_issue
+from chainsim.checks.money.securities import (
+    backed,
+    cap_cents_per_unit,
+    check_not_private,
+    may_issue,
+)
 from nodes.ledger.transactions import CommodityMint, CommodityRedeem, VaultAttest, VaultReport
 from scenarios.values.money import Amount
 
 
 def _require_commodity(books: Books, id_: str) -> Security:
-    if not books.security(id_).terms.metal:
+    if not books.security(id_).terms.has_vault:
         raise Unknown(f"{id_} is no commodity")
     return books.security(id_)
 
@@ -105,6 +110,7 @@ def _time_of_count(books: Books, body: VaultAttest | VaultReport) -> int:
 def _mint_metal(step: AuditStep, body: CommodityMint) -> Objections:
     books = step.books
     security = _require_commodity(books, body.series)
+    yield from check_not_private(books, security)
     yield from may_issue(step, security, body.account, body.amount, 0)
     yield from holder_limits.check_veto(step, security.terms)
     issue = holder_limits.Issue(books, security, books.supply[body.series] + body.amount)

@@ -16,16 +16,20 @@ from nodes.ledger.values.codes import E_CAP, Refused
 from nodes.ledger.values.records import Programme
 
 
-def count_against_cap(ctx: TxContext, parts: int) -> None:
-    """Count ``parts`` of a US cent against the cap on total issuance; E_CAP if that exceeds it."""
+def check_cap(ctx: TxContext, parts: int) -> Programme:
+    """Return the use of the cap with ``parts`` of a US cent more; E_CAP if that exceeds the cap."""
     cap_cents = ctx.genesis.policies.programme_cap_cents
-    if cap_cents is None:
-        return
     used = ctx.get(PROGRAMME) or Programme()
     total = Programme(*cents_and_rounding(used.cap_parts + parts))
-    if total.locked_cents > cap_cents:
+    if cap_cents is not None and total.locked_cents > cap_cents:
         raise Refused(E_CAP, details.ISSUANCE_CAP.text(total.locked_cents, cap_cents))
-    _store_total(ctx, total)
+    return total
+
+
+def count_against_cap(ctx: TxContext, parts: int) -> None:
+    """Count ``parts`` of a US cent against the cap on total issuance; E_CAP if that exceeds it."""
+    if ctx.genesis.policies.has_cap:
+        _store_total(ctx, check_cap(ctx, parts))
 
 
 def release(ctx: TxContext, parts: int) -> None:

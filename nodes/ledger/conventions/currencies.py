@@ -48,6 +48,8 @@ OUNCES: Final = "fine ounces"
 """The unit of a precious metal, which the ledger counts in thousandths."""
 PLAIN_UNITS: Final = "units"
 """The unit of any other commodity that states none."""
+TOKEN_PREFIX: Final = "token:"
+"""With its id, the name under which a series of the instrument ``token`` is priced."""
 
 UnitName = Literal[
     "ounce", "carat", "gram", "kilogram", "tonne", "pound", "barrel", "bushel", "gallon", "litre",
@@ -73,6 +75,8 @@ def commodity_unit(name: str, unit: UnitName | msgspec.UnsetType | None) -> str:
     gets "". Without a stated ``unit``, a precious metal is counted in ounces."""
     if name and unit:
         return UNIT_PLURALS[unit]
+    if name.startswith(TOKEN_PREFIX):  # The share of a gold fund is no ounce.
+        return PLAIN_UNITS
     return name and (OUNCES if _PRECIOUS.search(name.lower()) else PLAIN_UNITS)
 
 

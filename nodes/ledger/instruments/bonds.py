@@ -88,7 +88,9 @@ def coupon_amount(series: Series, face: int, payment_e4: Fraction) -> int:
 
 def is_discount_taxed(series: Series) -> bool:
     """Whether tax is withheld at redemption, on the discount at which each holding was issued."""
-    return series.tax is not None and conventions(series).coupon_type == "zero"
+    if series.tax is None or series.is_token:
+        return False
+    return conventions(series).coupon_type == "zero"
 
 
 def taxed_discount(series: Series, face: int, price: int) -> int:

@@ -1,7 +1,7 @@
 """The instruments as data: default conventions, which a series overrides with its ``terms``.
 
-``bond`` and ``bill`` are generic. The others are Pakistan's: the Investment Bond (``pib``), the
-Market Treasury Bill (``mtb``), the fixed-rental Ijara sukuk, and tokenised metal.
+``bond``, ``bill`` and ``token`` are generic. The others are Pakistan's: the Investment Bond
+(``pib``), the Market Treasury Bill (``mtb``), the fixed-rental Ijara sukuk, and tokenised metal.
 
 To add an instrument:
 
@@ -106,6 +106,7 @@ PRESETS: Final[dict[InstrumentName, Preset]] = {
     "commodity": Preset(noun="commodity", conventions=_BILL, tenor="none", backing="metal"),
     "bond": Preset(noun="bond", conventions=Conventions(), denomination=100_000),
     "bill": Preset(noun="bill", conventions=_BILL, denomination=100_000),
+    "token": Preset(noun="token", conventions=_BILL, tenor="none"),
 }
 
 

@@ -41,7 +41,7 @@ class Instrument:
             terms.pricing == "uniform", terms.bids == "coupon", preset.non_competitive
         )
         self.DENOMINATION: Final = preset.denomination
-        self.AUCTION: Final = None if preset.backing == "metal" else rules
+        self.AUCTION: Final = None if preset.tenor == "none" else rules
         """The default auction format; None if the instrument isn't auctioned."""
 
 

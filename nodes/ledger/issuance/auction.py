@@ -47,7 +47,7 @@ from nodes.ledger.issuance.auction_book import (
     offers,
     series_of,
 )
-from nodes.ledger.issuance.series import check_backing
+from nodes.ledger.issuance.series import check_backing, check_not_private
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.store.kinds import AUCTION, BID_REFERENCE, NON_COMPETITIVE
 from nodes.ledger.values import details
@@ -111,6 +111,7 @@ def open_auction(ctx: TxContext, body: AuctionOpen) -> None:
     series = ctx.series(body.series)
     if series is None or instrument_of(series).AUCTION is None:
         raise Refused(E_TERMS, f"no security {body.series} is auctioned")
+    check_not_private(ctx, series)
     check_not_halted(ctx, series.id)
     today = ctx.today()
     settlement = settlement_date(body, today, ctx.closed)

@@ -24,6 +24,7 @@ from nodes.ledger.compliance.conditions import (
 )
 from nodes.ledger.context import TxContext
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.settlement.dvp import check_not_own_debt
 from nodes.ledger.settlement.entitlement import income_account
 from nodes.ledger.store.kinds import ACCOUNT, COLLATERAL, DEBT, SERIES
 from nodes.ledger.values import details
@@ -104,6 +105,7 @@ def draw(ctx: TxContext, body: CreditDraw) -> None:
     if not rate:
         raise Refused(E_TERMS, f"{body.series} is not eligible as collateral")
     series = ctx.existing((SERIES, body.series))
+    check_not_own_debt(ctx, series, ctx.sender.id)
     if body.face is None:
         spare = max(0, ctx.balance(account, series.id).free - body.keep)
         face = spare - spare % series.denomination

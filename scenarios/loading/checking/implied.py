@@ -73,7 +73,8 @@ def series_without_usd_rate(scenario: Scenario) -> list[str]:
     """The ids of the series (bonds) that count towards a cap but have no dollar rate yet."""
     if scenario.genesis.policies.programme_cap is None:
         return []
-    held = {balance.asset for balance in cheap_genesis(scenario).balances}
+    genesis = cheap_genesis(scenario)
+    held = {balance.asset for balance in genesis.balances} - genesis.outside_programme
     return [
         series.id
         for series in merged_genesis(scenario).series

@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from nodes.ledger.conventions.currencies import decimal_places_of
+from nodes.ledger.conventions.currencies import TOKEN_PREFIX, decimal_places_of
 from nodes.ledger.values.records import EXCHANGE, MINISTRY
 from scenarios.errors import ScenarioError, typo_hint, unknown
 from scenarios.loading.reading.phase import Read
@@ -52,7 +52,7 @@ from scenarios.workload import Workload
 from scenarios.workload.auction import Auction
 from scenarios.workload.dvp import Dvp
 
-_WITH_DEFAULTS: Final = ("bond", "bill", "sukuk", "commodity")
+_WITH_DEFAULTS: Final = ("bond", "bill", "sukuk", "commodity", "token")
 """The instruments with a default issue date and denomination. The others have national rules."""
 _ENTRY: Final = re.compile(r"workload\[\d+\](\.steps\[\d+\])?|genesis\.accounts\[\d+\]")
 
@@ -105,12 +105,16 @@ class ShortForms:
                 self.days_implied_by = next(iter(verbs))
 
     def name_commodities(self) -> None:
-        """Default each commodity's ``metal`` to its id. Call this before amounts are parsed, which
-        needs that field."""
+        """Default the ``metal`` of each commodity and token from its id. Call this before amounts
+        are parsed, which needs that field."""
         known = RawGenesis(self._document).merged("series")
         for series in named_tables(self._document, "genesis", "series"):
-            if series.get("instrument") == "commodity" and "metal" not in known[series["id"]]:
+            if "metal" in known[series["id"]]:
+                continue
+            if series.get("instrument") == "commodity":
                 series["metal"] = series["id"].lower()
+            elif series.get("instrument") == "token":
+                series["metal"] = TOKEN_PREFIX + series["id"]
 
     def _split_off_verbs(
         self, steps: list[Any], path: str, verbs: Raw, is_verb: Callable[[Any], bool]
@@ -302,7 +306,7 @@ class ShortForms:
             if series.issue_date is None:
                 first_day = first_business_day(scenario, market)
                 defaults["issue_date"] = default_issue_date(series, market, first_day)
-            if series.denomination is None and series.instrument == "commodity":
+            if series.denomination is None and series.instrument in ("commodity", "token"):
                 defaults["denomination"] = show_amount(Amount(1, series.id))
             elif series.denomination is None:
                 code = series.currency or RawGenesis(self._document).home

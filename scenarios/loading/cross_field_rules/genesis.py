@@ -312,7 +312,7 @@ def _merged_problems(scenario: Scenario) -> Iterator[ScenarioError]:
                 yield ScenarioError(f"{place}.{name}", f'missing for the new crowd "{crowd.id}"')
     has_ministry = any(PARTY_ROLES.get(party.role or "") == MINISTRY for party in spec.parties)
     for series in spec.series:
-        is_commodity = series.metal or series.instrument == "commodity"
+        is_commodity = series.metal or series.instrument in ("commodity", "token")
         kind_field = "metal" if is_commodity else "maturity_date"
         for name in ("instrument", "issue_date", kind_field, "denomination", "issuer_account"):
             if getattr(series, name) is None:

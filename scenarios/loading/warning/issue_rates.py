@@ -56,7 +56,7 @@ def rate_warnings(scenario: Scenario, context: Context) -> Iterator[str]:
     home, holidays, known = context.genesis.currency, context.closed(), context.definitions()
     max_age = context.genesis.policies.fx_max_age_business_days
     for index, id_, today, fixed_on in issues_in_plan(context):
-        if id_ not in known:
+        if id_ not in known or id_ in context.genesis.outside_programme:
             continue
         series, oldest = known[id_].series, business_days_before(today, max_age, holidays)
         currency = home if series.metal else series.currency

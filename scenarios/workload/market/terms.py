@@ -27,7 +27,7 @@ from nodes.ledger.instruments.registry import INSTRUMENTS
 from nodes.ledger.instruments.validation import MAX_WEEKS, MAX_WHOLE_YEARS, MAX_YEARS
 from nodes.ledger.issuance.series import series_from_body
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.values.records import OPEN_ENDED, InstrumentName, Rules, Series
+from nodes.ledger.values.records import OPEN_ENDED, Rules, Series, StateInstrument
 from scenarios.support.rng import Stream
 from scenarios.workload.market import taxes
 from scenarios.workload.market.cycle import Cycle
@@ -201,7 +201,7 @@ def _commodity(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesD
     return terms
 
 
-TERMS: Final[dict[InstrumentName, Terms]] = {
+TERMS: Final[dict[StateInstrument, Terms]] = {
     "pib": _bond,
     "mtb": _bill,
     "sukuk": _sukuk,
@@ -212,7 +212,7 @@ TERMS: Final[dict[InstrumentName, Terms]] = {
 """The generator of terms for each instrument."""
 
 
-def define_random_series(cycle: Cycle, instrument: InstrumentName) -> Series:
+def define_random_series(cycle: Cycle, instrument: StateInstrument) -> Series:
     """Plan the definition of a random new series, and of any asset backing it; return it."""
     plan, participants = cycle.plan, cycle.plan.participants
     unit = INSTRUMENTS[instrument].DENOMINATION

@@ -17,6 +17,7 @@ from nodes.ledger.issuance import (
     auction,
     auction_outcome,
     commodity,
+    minting,
     sealed_bids,
     series,
 )
@@ -233,7 +234,7 @@ BUGS: dict[str, list[tuple[Edit, Script]]] = {
         (drop(series, "register_asset", "E_DUP"),
          play(sample(s.register_asset, tx("mof", "ASSET_REGISTER", "sbp", id="m-2", title="x",
                                           value=money(1))))),
-        (drop(commodity, "_check_attested", "E_STALE"),
+        (drop(minting, "_check_attested", "E_STALE"),
          play(sample(s.mint_commodity, NEXT_DAY, RATE),
               genesis=with_policies(attestation_max_age_business_days=0))),
     ],
@@ -243,8 +244,8 @@ BUGS: dict[str, list[tuple[Edit, Script]]] = {
         (drop(coupons, "declare", "E_DUP"), play(sample(s.declare_coupon, times=2))),
     ],
     "programme-cap": [
-        ((programme, "count_against_cap", "used.cap_parts + parts", "parts"), AUCTION),
-        (drop(programme, "count_against_cap", "E_CAP"),
+        ((programme, "check_cap", "used.cap_parts + parts", "parts"), AUCTION),
+        (drop(programme, "check_cap", "E_CAP"),
          play(sample(s.settle_auction), genesis=with_policies(programme_cap_cents=130_000_000))),
     ],
     "authority": [

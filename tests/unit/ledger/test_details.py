@@ -115,7 +115,7 @@ NO_AMOUNTS = """
     expiry_height field firm goods height hex id id_ isin keeper key kind lei licence metal name
     noun number numbers oldest owner partition party payer payment_date place prices record_date
     reference remedy sealed serial series settlement_date signers since source start state status
-    subject today token topic underlying unit user validator vault year yield_basis
+    contract subject today token topic underlying unit user validator vault year yield_basis
 """
 """The last names of the expressions that are never an amount."""
 NO_AMOUNTS_IN = {
@@ -132,15 +132,20 @@ NO_AMOUNTS_IN = {
     "offers": ("due",),
     "parties": ("taken",),
     "queue_rules": ("share", "total"),
-    "redemption": ("payment_day",),
+    "redemption": ("payment_day", "series.instrument"),
     "series": ("backed_series", "other"),
+    "supply": ("series.issue_date",),
     "units": ("allowed[0]",),
     # These name their unit or their field in a scenario, or have a ``Problem.readable``.
-    "validation": ("MAX_AMOUNT", "MAX_COUPON_E4", "highest", "preset.denomination", "wording"),
+    "validation": (
+        *("MAX_AMOUNT", "MAX_COUPON_E4", "TOKEN_PREFIX", "highest", "preset.denomination"),
+        "wording",
+    ),
     "validators": ("wanted",),
     # Contracts compute in major units, and most of these are in errors for their authors.
     "contract": ("after", "amount"),
     "debts": ("debt.creditor", "due"),
+    "declarations": ("day", "due", "last_close"),
     "money": ("MAX_DIGITS", "exact", "money", "other", "self", "self.amount"),
     "program": (
         *("body.method", "code.co_filename", "code.co_firstlineno", "method", "problem", "result"),

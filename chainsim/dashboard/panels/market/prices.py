@@ -107,7 +107,8 @@ def ledger_note(scene: Scene, width: int) -> Rows:
 def _market_value(scene: Scene) -> tuple[str, bool]:
     """States the market value of all tokens in dollars, if any, and whether it exceeds the cap."""
     programme = scene.register.programme
-    values = [scene.prices.listing(token).token for token in programme.tokens]
+    counted = (token for token in programme.tokens if token.id not in programme.outside)
+    values = [scene.prices.listing(token).token for token in counted]
     total = total_value(values)
     if total is None or not total.minor:
         return "", False

@@ -2,7 +2,8 @@
 
 A token is worth its quantity times its current price, without accrued interest, at the latest
 exchange rate. ``CurrentPrices`` knows those prices and rates. ``MarketValues`` adds them up, both
-for a run's figure and for the pages of a stored chain. Values are in US cents.
+for a run's figure and for the pages of a stored chain. Values are in US cents. The total is
+compared with the cap, so it leaves out the series of ``Genesis.outside_programme``.
 
 A *fixing* sets a price, an exchange rate or a floating coupon's rate. Fixings that belong together
 can't share a transaction, and the value between two of them depends on their accidental order. So
@@ -79,6 +80,7 @@ class MarketValues:
         of each asset before the first block."""
         self.prices: Final = CurrentPrices(genesis, stated)
         self._home: Final = genesis.currency
+        self._outside: Final = genesis.outside_programme
         self._outstanding: Final = Counter[str]()
         self._cents: Final[dict[str, int | None]] = {}
         """The values that nothing has changed since they were computed. Pricing a bill is slow."""
@@ -164,7 +166,7 @@ class MarketValues:
 
     def _change_supply(self, asset: str, change: int) -> None:
         """Takes account of an issue or a redemption. Cash is ignored."""
-        if asset not in self.prices.series:
+        if asset not in self.prices.series or asset in self._outside:
             return
         self._cents.pop(asset, None)
         self._outstanding[asset] += change
@@ -239,7 +241,8 @@ class ValueMeter:
         """The peak in a chain of so many ``blocks``. Returns None if there is no token, if none of
         those outstanding could be valued, or if the checks have not seen all blocks."""
         books = self._books
-        if not books.securities or books.counts["blocks"] < blocks:
+        has_tokens = books.securities.keys() - books.genesis.outside_programme
+        if not has_tokens or books.counts["blocks"] < blocks:
             return None
         self._apply_block()
         totals = self._values.totals()
