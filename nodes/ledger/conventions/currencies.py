@@ -48,7 +48,7 @@ OUNCES: Final = "fine ounces"
 """The unit of a precious metal, which the ledger counts in thousandths."""
 PLAIN_UNITS: Final = "units"
 """The unit of any other commodity that states none."""
-TOKEN_PREFIX: Final = "token:"
+TOKEN_PREFIX: Final = "token/"
 """With its id, the name under which a series of the instrument ``token`` is priced."""
 
 UnitName = Literal[

@@ -311,7 +311,7 @@ class TestPolicies:
         fields = {name: getattr(GENESIS, name) for name in GENESIS.__struct_fields__}
         del fields["fault_model"], fields["decimals"], fields["weekend"]  # later releases add them
         del fields["resilience"]
-        terms = [name for name in Series.__struct_fields__ if name != "unit"]
+        terms = [name for name in Series.__struct_fields__ if name not in ("unit", "contract")]
         Terms = msgspec.defstruct("Terms", terms)  # noqa: N806
         fields["series"] = [Terms(*(getattr(it, name) for name in terms)) for it in GENESIS.series]
         Older = msgspec.defstruct("Older", known)  # noqa: N806

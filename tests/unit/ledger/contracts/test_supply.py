@@ -23,7 +23,7 @@ FUND = Series(
     maturity_date=OPEN_ENDED,
     denomination=1,
     issuer_account="dealer-2/main",
-    metal="token:FUND",
+    metal="token/FUND",
     contract="keeper",
 )
 NOTE = replace(PIB, id="NOTE", isin="", issuer_account="dealer-2/main", contract="keeper")
