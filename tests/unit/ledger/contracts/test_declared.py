@@ -9,7 +9,6 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.contracts import Hold, Table, call
-from consensus.errors import ReturnedValue
 from nodes.ledger.audit import audit_state
 from nodes.ledger.contracts.program import ContractProgram
 from nodes.ledger.conventions.terms import Tax, Terms
@@ -129,11 +128,11 @@ def test_on_day_declares_an_income_that_is_paid_after_tax() -> None:
     assert market.pay_due() == []
 
 
-def test_on_day_that_moves_money_is_a_bug() -> None:
+def test_on_day_can_release_a_hold() -> None:
     market = Governed()
     market.result("ali", "keeper.plan", per_unit="0", hold=market.keep("dealer-1", bonds(1)))
-    with pytest.raises(ReturnedValue, match="on_day changed a balance"):
-        market.open_day(THURSDAY)
+    market.open_day(THURSDAY)
+    assert (market.parts("dealer-1"), market.alarms()) == ((100, 0, 0), {})
 
 
 def test_only_the_governing_contract_declares_with_both_signatures() -> None:
