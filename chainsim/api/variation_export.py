@@ -20,6 +20,7 @@ from chainsim.studies.planning.capacity.search import Capacity as OneSeed
 from chainsim.studies.planning.money import Money
 from chainsim.studies.planning.variation import RunRow
 from chainsim.support.text.foreign import sanitise_cell
+from scenarios.tables.metrics import METRICS
 
 ExtraCells = Sequence[dict[str, object]]
 """For each run, the extra columns that a ranking or a capacity search adds; may be empty."""
@@ -61,6 +62,7 @@ def as_json(
     """The results of ``run --vary`` for JSON: every run, and any capacity that was found.
 
     - ``runs``: One object for each run; in a ranking, the worst first.
+    - ``figures``: In each run, the known built-in figures, named as in Python's ``run.figures``.
     - ``rising``: In each run, the sorted names of the figures that are only lower bounds.
     - ``setting``, ``limit``: In a capacity search, the path that is searched, and the limit.
     - ``seeds``: The fields of a capacity search for each seed. The top level has them for the seed
@@ -82,6 +84,8 @@ def as_json(
     runs = [{**msgspec.structs.asdict(row), "rising": sorted(row.rising)} for row in rows]
     for run, cells in zip(runs, extra, strict=False):
         run.update(cells)
+    for run, row in zip(runs, rows, strict=True):
+        run["figures"] = {name: value for name in METRICS if (value := row.value(name)) is not None}
     if answer is None:
         return {"runs": runs}
     for run, trial in zip(runs, answer.trials, strict=True):

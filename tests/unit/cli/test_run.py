@@ -14,6 +14,7 @@ from typing import Any
 
 import pytest
 
+import chainsim as api
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import from_json
 from chainsim.runs.build import Simulation
@@ -81,6 +82,21 @@ def test_run_json_is_one_object_with_the_documented_fields(chainsim: Chainsim, s
         "covered",
     }
     assert result["views"] == {f"v{index}": 0 for index in range(4)}
+
+
+@pytest.mark.slow
+def test_json_has_the_figures_of_python(chainsim: Chainsim, tmp_path: Path) -> None:
+    file = tmp_path / "pay.toml"
+    file.write_text(
+        'parties = ["a", "b"]\nduration = "3s"\nseed = 1\n'
+        'steps = [{ issue = "2.00 USD", to = "a" }, { pay = "1.00 USD", from = "a", to = "b" }]\n'
+    )
+    table = api.run(file).figures
+    expected = dict(zip(table["name"], table["value"], strict=True))
+    assert {"finality_p99", "value_unsettled"} <= expected.keys()
+    assert run_json(chainsim, str(file))[1]["figures"] == expected
+    varied = run_json(chainsim, str(file), "--vary", "seed=1,2", "--jobs", "1")[1]
+    assert varied["runs"][0]["figures"] == expected
 
 
 def test_run_folder_contains_the_documented_files(
