@@ -29,10 +29,10 @@ from scenarios.tables.genesis_spec import PARTY_ROLES, PartyId
 from scenarios.values.money import plain_words
 from scenarios.values.units import UnitError
 
-CENTRAL_BANK: Final = "central-bank"
+CENTRAL_BANK_ID: Final = "central-bank"
 BANK: Final = "bank"
 """The ids of the two implied parties, which are also the names of their roles."""
-_INSTITUTIONS: Final = {*PARTY_ROLES, "regulator"} - {CENTRAL_BANK, BANK, "investor", "client"}
+_INSTITUTIONS: Final = {*PARTY_ROLES, "regulator"} - {CENTRAL_BANK_ID, BANK, "investor", "client"}
 """Names that suggest an institution. ``parties`` refuses them, as they would become investors."""
 _REGULATORS_VERBS: Final = ("seize", "halt", "resume", "license", "suspend", "revoke")
 """The verbs that need the signature of a party with the role ``licensor``."""
@@ -168,7 +168,7 @@ def _add_parties(genesis: Raw, names: list[str], authorities: dict[str, str]) ->
     that an error about it has the path that the user wrote.
     """
     stated = {party["id"]: party for party in named_tables(genesis, "parties")}
-    roles = {CENTRAL_BANK: CENTRAL_BANK, BANK: BANK} | authorities
+    roles = {CENTRAL_BANK_ID: CENTRAL_BANK_ID, BANK: BANK} | authorities
     implied = {id_: {"id": id_, "role": role} for id_, role in roles.items()}
     for name in names:
         implied.setdefault(name, {"id": name, "role": "investor", "custodian": BANK})
