@@ -344,3 +344,15 @@ def test_final_redemption_waits_for_the_declared_payments_that_are_due() -> None
     assert market.do("sbp", "REDEEM", series=BOND).code == "E_NOT_DUE"
     market.pay_due()
     market.ok("sbp", "REDEEM", series=BOND)
+
+
+def test_lifting_a_whole_order_frees_the_income_of_a_bond_without_further_coupons():
+    market = Governed(first_day=LAST_WEEK)
+    market.freeze("exchange-a", 40)
+    market.skip_to(REDEMPTION_DAY)
+    market.pay_coupon(6)
+    market.income("0.01", due=REDEMPTION_DAY)
+    market.ok("pvara", "UNFREEZE", account="exchange-a/main", order="writ")
+    market.pay_due()
+    assert market.parts("exchange-a", "PKR")[2] == 0
+    assert market.violations() == {}
