@@ -42,8 +42,8 @@ def test_a_new_type_has_a_generator_that_earlier_rules_do_not_draw():
     for name, body in BODIES.items():
         if body.SINCE <= RELEASED_RULES:
             continue  # ``test_market.py`` covers the released types.
-        if name == "CONTRACT_CALL":
-            continue  # A generated market has no contracts; the workload ``calls`` sends it.
+        if name in ("CONTRACT_CALL", "PAY_DUE"):
+            continue  # These need a contract in the genesis, which no feature can add.
         features = {key: it for key, it in FEATURES.items() if name in it.kinds.split()}
         assert features, f"add a life cycle of {name} to FEATURES in scenarios/workload/market/"
         for key, feature in features.items():

@@ -64,8 +64,8 @@ def never_succeed(kinds: set[str], scenario: Scenario, seeds: int = 30) -> set[s
 
 
 def test_every_transaction_kind_and_instrument_has_a_generator():
-    # No rule applies to NOOP, and a generated market has no contracts.
-    assert BODIES.keys() - {"NOOP", "CONTRACT_CALL"} == GENERATED
+    # No rule applies to NOOP, and the other two need a contract, which no feature can add.
+    assert BODIES.keys() - {"NOOP", "CONTRACT_CALL", "PAY_DUE"} == GENERATED
     assert TERMS.keys() == INSTRUMENTS.keys() - {"token"}  # SERIES_DEFINE can't define one.
 
 
