@@ -78,6 +78,7 @@ class AuditStep:
         "body",
         "books",
         "deliveries",
+        "ended_holds",
         "expected",
         "income",
         "judged_by",
@@ -109,6 +110,8 @@ class AuditStep:
         """The expected change of each balance, by (account, asset, partition)."""
         self.released: tuple[str, ...] = ()
         """The trades that the transaction ends without settlement, or would end if it succeeded."""
+        self.ended_holds: tuple[int, ...] = ()
+        """Likewise, the numbers of the contracts' holds that it ends."""
         self.judged_by = ""
         """The check to blame if the receipt's postings differ from ``expected``. If empty, it is
         the check to which the rule belongs."""

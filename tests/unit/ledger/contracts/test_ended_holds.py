@@ -13,7 +13,7 @@ from tests.unit.ledger.contracts.market import (
     bonds,
     cash,
 )
-from tests.unit.ledger.samples import dvp_body
+from tests.unit.ledger.samples import draw_credit, dvp_body
 from tests.unit.ledger.support import MILLION, PIB, money
 
 OWNER = "exchange-a"
@@ -171,3 +171,19 @@ def test_the_issuers_holds_give_way_to_a_coupon_and_a_redemption():
     deals = settled_deals(receipt.type, data_by_name(receipt.data), receipt.postings, PIB)
     assert [(deal.kind, deal.cash) for deal in deals] == [("redemption", 100 * MILLION)] * 2
     assert market.alarms() == {}
+
+
+def test_the_audit_accepts_the_refusal_of_a_move_that_holds_do_not_cover():
+    market = Market()
+    market.ok("dealer-1", "ACCOUNT_OPEN", id="dealer-1/new", owner="dealer-1")
+    market.keep("dealer-1", bonds(60))
+    leg = {"source": "dealer-1/main", "target": "dealer-1/new"}
+    amount = money(110 * MILLION, BOND)
+    receipt = market.do("pvara", "FORCED_TRANSFER", "sbp", **leg, amount=amount, order="move")
+    assert (receipt.code, market.violations()) == ("E_AMOUNT", {})
+
+
+def test_the_audit_takes_intraday_credit_for_no_debt_of_a_contract():
+    market = Market()
+    assert market.send(*draw_credit(market)[:2]).code == "OK"
+    assert market.violations() == {}
