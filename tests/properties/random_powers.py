@@ -137,7 +137,7 @@ POOLS = {
     **dict.fromkeys(("public_key", "new_public_key"), tuple(key(str(n)) for n in range(99))),
 }  # fmt: skip
 # The order is that of a market's life. Evidence needs the signatures of its culprit.
-UNDRAWN = ("EVIDENCE", "CONTRACT_CALL")
+UNDRAWN = ("EVIDENCE", "CONTRACT_CALL", "PAY_DUE")
 """These need a validator's signatures, or a contract."""
 TYPES = list(dict.fromkeys(row.transaction for row in ROWS if row.transaction not in UNDRAWN))
 

@@ -266,7 +266,9 @@ def _weight(type_: str) -> int:
 def _types_naming(wanted: frozenset[str], unwanted: frozenset[str]) -> list[str]:
     """The transaction types that refer to all ``wanted`` kinds of entry and no ``unwanted`` one."""
     # Only the author of a contract knows which calls make sense, and writes them as a flow.
-    probed = (type_ for type_, body in tx.BODIES.items() if body is not tx.ContractCall)
+    # PAY_DUE does nothing unless such a call has declared a payment.
+    unprobed = (tx.ContractCall, tx.PayDue)
+    probed = (type_ for type_, body in tx.BODIES.items() if body not in unprobed)
     named = {type_: kinds_named_by(type_) & SUBJECTS for type_ in probed}
     return [
         type_
