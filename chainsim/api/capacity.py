@@ -1,7 +1,7 @@
 """Finds the highest load that a network sustains, for ``run --limit`` and ``chainsim.capacity``.
 
 The search varies one setting, such as a rate, until a *limit*, such as a bound on latency, just
-holds. A *trial* is a run with one value, and a ``Point`` holds its ``path=value`` overrides. Each
+holds. A *trial* is a run with one value, and a ``Point`` holds its setting. Each
 seed is searched separately; this module runs those searches, and words their conclusion.
 
 A value passes only if the network also keeps up, so that no backlog grows. Unless a *burst* is
@@ -32,7 +32,7 @@ from chainsim.support.text.quantities import format_rate, long_duration, rounded
 from scenarios.loading.reading.by_hand import SEARCH
 from scenarios.schema import Scenario
 from scenarios.support import shell
-from scenarios.syntax.overrides import parse_setting
+from scenarios.syntax.overrides import setting_of
 from scenarios.tables.metric_text import show_figure_value
 from scenarios.tables.metrics import METRICS
 
@@ -70,8 +70,8 @@ def search_capacity(
         number = Bisection(*ends).number
     except ValueError as error:
         raise Refused(str(error)) from None
-    fixed = (f"{SEARCH}=",)
-    first, _ = (load(None, (f"{path}={end}", *fixed)) for end in ends)  # validates both ends
+    fixed = (setting_of(SEARCH, ""),)
+    first, _ = (load(None, (setting_of(path, end), *fixed)) for end in ends)  # validates both ends
     try:
         bound = parse_limit(limits[-1], *limits[:-1], scenario=first)
     except ValueError as error:
@@ -80,7 +80,7 @@ def search_capacity(
     require_importable([first], jobs)
 
     def load_and_say(seed: int, point: Point) -> Scenario:
-        progress(f"seed {seed}: {point[0]}")
+        progress(f"seed {seed}: {point[0].text}")
         return load(seed, (*point, *fixed))
 
     searches: dict[int, CapacitySearch] = {}
@@ -169,7 +169,7 @@ class Capacity(Variation):
         self.fails_at: Final = self.failed.value if self.failed else None
         """The lowest value that failed; None if none did."""
         rows = [trial.row for trial in self.trials]
-        super().__init__(rows, {trial.row.point[0]: trial.value for trial in self.trials})
+        super().__init__(rows, {trial.row.settings[0]: trial.value for trial in self.trials})
         self.table["failure"] = [trial.failure for trial in self.trials]
         unsafe = [row for row in rows if row.exit_code == ExitCode.SAFETY]
         self.failures = tuple(f"{row.title}: {line}" for row in unsafe for line in row.failures)
@@ -226,7 +226,7 @@ class Capacity(Variation):
         if overloaded := self.lowest.overloaded:
             measured = f"once behind, the network served about {overloaded}"
             if (row := self.lowest.overload) is not None and row.backlog is not None:
-                run = f"{parse_setting(row.point[0]).value} for {long_duration(row.load_us or 0)}"
+                run = f"{row.settings[0].value} for {long_duration(row.load_us or 0)}"
                 growth = format_rate(row.backlog.growth_per_hour)
                 measured = f"at {run}, the backlog grew by {growth}"
             caution = f"as a precaution the search counts only rates up to {overloaded}"

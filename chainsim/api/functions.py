@@ -2,7 +2,7 @@
 
 Each checks its arguments, and does the work of one command of the command line. ``Source`` is a
 scenario in any accepted form, such as a name or a path. A ``Point`` is one combination of varied
-settings, as ``path=value`` strings. Invalid arguments raise ``Refused``.
+settings. Invalid arguments raise ``Refused``.
 """
 
 import os
@@ -34,7 +34,7 @@ from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
 from chainsim.api.values import Settings, as_text, plain
 from chainsim.explore.sweep.executors import require_importable
 from chainsim.results.storage import run_folder
-from chainsim.studies.planning.variation import Point
+from chainsim.studies.planning.variation import Point, texts_of
 from chainsim.studies.stress.confirmation import ScreenedRuns
 from chainsim.studies.stress.findings.notes import unchecked_runs_note
 from chainsim.studies.stress.outages.ranges import is_range
@@ -47,6 +47,7 @@ from scenarios.files.summary import FileSummary
 from scenarios.loading.reading.by_hand import SWEEP
 from scenarios.schema import Scenario
 from scenarios.support import shell
+from scenarios.syntax.overrides import Setting, setting_of
 
 __all__ = ["attack", "load", "open_run", "run", "stress", "sweep", "vary"]
 
@@ -86,12 +87,11 @@ def vary(
         whole_number("jobs", jobs, MAX_JOBS),
     )
     varied = {path: _choices_by_text(path, choices) for path, choices in values.items()}
-    # The result's table shows the caller's own values instead of their texts.
-    given = {f"{path}={text}": value for path in varied for text, value in varied[path].items()}
+    given = _given_values(varied)
     fixed, read = overrides_of(settings, protocol, validators, faults), list[FileSummary | str]()
 
     def load(point: Point) -> Scenario:
-        changes = (*fixed, *point)
+        changes = (*fixed, *texts_of(point))
         return loading.load(
             scenario, changes, seed, command=command, to_run=True, report=read.append
         )
@@ -210,7 +210,7 @@ def stress(
     """
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     varied = {path: _choices_by_text(path, choices) for path, choices in (vary or {}).items()}
-    given = {f"{path}={text}": value for path in varied for text, value in varied[path].items()}
+    given = _given_values(varied)
     overrides = overrides_of(settings, protocol, validators)
     texts = [(path, list(choices)) for path, choices in varied.items()]
     options = Options(
@@ -307,6 +307,11 @@ def _choices_by_text(path: str, choices: object) -> dict[str, object]:
     if not by_text:
         raise Refused(f"{path}: expected a list of values to try, got {choices!r}")
     return by_text
+
+
+def _given_values(varied: Mapping[str, Mapping[str, object]]) -> dict[Setting, object]:
+    """The caller's own value of each varied setting, which a table shows instead of its text."""
+    return {setting_of(path, text): varied[path][text] for path in varied for text in varied[path]}
 
 
 def _attackers_option_text(attackers: int | Iterable[str] | None) -> str | None:

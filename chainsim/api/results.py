@@ -30,7 +30,7 @@ from chainsim.studies.planning.variation import (
 )
 from chainsim.studies.stress.ranking import Ranking
 from chainsim.support.exit_codes import ExitCode, decisive_exit_code
-from scenarios.syntax.overrides import parse_setting
+from scenarios.syntax.overrides import Setting
 from scenarios.tables.metrics import METRICS
 
 __all__ = ["Outcome", "Run", "Sweep", "Variation", "VariationInterrupted"]
@@ -42,23 +42,18 @@ class Variation(Outcome):
     def __init__(
         self,
         rows: Sequence[RunRow],
-        values: Mapping[str, object],
+        values: Mapping[Setting, object],
         ranking: Ranking | None = None,
         command: Callable[[RunRow], str | None] = lambda _row: None,
     ) -> None:
-        """``values`` maps each setting of a row, a text such as ``"seed=3"``, to the Python value
-        that the caller gave for it. With ``ranking``, the worst runs come first, each with the
-        ``command`` that repeats it."""
+        """``values`` maps each setting of a row to the Python value that the caller gave for it.
+        With ``ranking``, the worst runs come first, each with the ``command`` that repeats it."""
 
         # Every row gets a column for each varied setting, which is None where its run lacks it.
-        paths = {parse_setting(setting).path: None for row in rows for setting in row.point}
+        paths = {setting.path: None for row in rows for setting in row.settings}
 
         def settings(point: Point) -> dict[str, object]:
-            chosen = {
-                parse_setting(setting).path: values.get(setting, parse_setting(setting).value)
-                for setting in point
-            }
-            return paths | chosen
+            return paths | {setting.path: values.get(setting, setting.value) for setting in point}
 
         rows, ranking_cells = rank_cells(ranking, command) if ranking else (rows, [{}] * len(rows))
         self.rows: Final = tuple(rows)
@@ -66,7 +61,7 @@ class Variation(Outcome):
         """The figure by which the runs are ranked; None if they are not ranked."""
         lines = []
         for row, usual, cells in zip(rows, csv_lines(rows), ranking_cells, strict=True):
-            given, line = settings(row.point), usual | cells
+            given, line = settings(row.settings), usual | cells
             lines.append({_with_unit(name): given.get(name, value) for name, value in line.items()})
         self.table: Final = Table.of(tuple(lines[0]), (tuple(line.values()) for line in lines))
         """One row per run: the varied settings, then the figures of ``run --vary --csv``."""

@@ -18,7 +18,7 @@ from chainsim.api.results import Variation
 from chainsim.api.variation_export import as_csv
 from chainsim.api.varying import rank_cells
 from chainsim.explore.sweep.executors import OnFallback
-from chainsim.studies.planning.variation import Point, RunRow
+from chainsim.studies.planning.variation import RunRow, texts_of
 from chainsim.studies.stress.confirmation import ScreenedRuns, confirmation_notice
 from chainsim.studies.stress.findings import preamble
 from chainsim.studies.stress.findings.analysis import Analysis
@@ -27,7 +27,7 @@ from chainsim.studies.stress.findings.notes import unchecked_runs_note
 from chainsim.studies.stress.findings.wording import section_wordings
 from chainsim.studies.stress.journal import Journal
 from chainsim.studies.stress.limits import deciding_rows
-from chainsim.studies.stress.outages.grid import Load, OutageGrid
+from chainsim.studies.stress.outages.grid import OutageGrid
 from chainsim.studies.stress.outages.variants import Variants, Varied
 from chainsim.studies.stress.page.sheets import stress_page
 from chainsim.studies.stress.ranking import Ranking
@@ -36,8 +36,10 @@ from chainsim.studies.stress.selection import quoted_rows
 from chainsim.support.exit_codes import ExitCode, Refused, decisive_exit_code
 from chainsim.support.output_files import to_valid_unicode, write_or_refuse
 from chainsim.support.text.quantities import long_duration, plural
+from scenarios.schema import Scenario
 from scenarios.support import shell
-from scenarios.syntax.overrides import parse_setting
+from scenarios.syntax.changes import Overrides
+from scenarios.syntax.overrides import Setting, parse_setting, setting_of
 
 PAGE: Final = "stress.html"
 ROWS: Final = "rows.csv"
@@ -49,7 +51,7 @@ class Options(msgspec.Struct, frozen=True, kw_only=True):
 
     scenario: str
     """The scenario's name or path; empty if it exists only in memory."""
-    overrides: Point
+    overrides: tuple[str, ...]
     """The ``PATH=VALUE`` texts of ``--set``."""
     varied: Varied
     """The (path, values) pairs of ``--vary``."""
@@ -64,11 +66,11 @@ class Options(msgspec.Struct, frozen=True, kw_only=True):
     full: bool
 
 
-def states_expectation(overrides: Point, varied: Varied) -> bool:
+def states_expectation(overrides: Sequence[str], varied: Varied) -> bool:
     """Whether the user gives the test itself an expectation. That one is about the outages, unlike
     a scenario's own, so every outage must run in full to be judged by it."""
     settings = [parse_setting(text) for text in overrides]
-    settings += (parse_setting(f"{path}={value}") for path, values in varied for value in values)
+    settings += (setting_of(path, value) for path, values in varied for value in values)
     # An empty table or list only removes expectations.
     return any(
         setting.field.partition(".")[0] == "expect" and setting.value not in ("{}", "[]")
@@ -82,7 +84,7 @@ class StressJob:
     def __init__(
         self,
         options: Options,
-        load: Load,
+        load: Callable[[Overrides], Scenario],
         out: Path,
         *,
         say: Callable[[str], None] = lambda _text: None,
@@ -110,7 +112,7 @@ class StressJob:
         )
         self.gaps: Final = list(dict.fromkeys(grid.gaps))
         """Sentences that tell the user which outages could not be tested."""
-        self._fixed: Final = (*options.overrides, *grid.overrides)
+        self._fixed: Final = (*options.overrides, *texts_of(grid.overrides))
         """The overrides that apply to every run."""
         outages = plural(len(grid.outages) * options.seeds, "outage")
         say(
@@ -220,7 +222,9 @@ def _check_options(options: Options) -> None:
 class StressTest(Variation):
     """The result of ``stress``: a ranked ``Variation`` with its findings and its page."""
 
-    def __init__(self, job: StressJob, values: Mapping[str, object], notes: Sequence[str]) -> None:
+    def __init__(
+        self, job: StressJob, values: Mapping[Setting, object], notes: Sequence[str]
+    ) -> None:
         analysis = job.save()
         super().__init__(job.runs.rows, values, analysis.ranking, job.command)
         self.findings: Final = analysis.findings

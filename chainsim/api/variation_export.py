@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from typing import Final
 
 import msgspec
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from chainsim.api.capacity import Capacity
 from chainsim.api.varying import csv_lines
@@ -81,7 +81,9 @@ def as_json(
         replace(row, money=_exported(row.money), estimate=row.estimate and _exported(row.estimate))
         for row in rows
     ]
-    runs = [{**msgspec.structs.asdict(row), "rising": sorted(row.rising)} for row in rows]
+    runs = [{"point": row.point, **asdict(row), "rising": sorted(row.rising)} for row in rows]
+    for run in runs:
+        del run["settings"]  # ``point`` has them as text
     for run, cells in zip(runs, extra, strict=False):
         run.update(cells)
     for run, row in zip(runs, rows, strict=True):

@@ -1,6 +1,6 @@
 """Turns each run of ``run --vary`` or ``chainsim.vary`` into cells, for CSV, JSON and tables.
 
-A cell is a heading with a value. A ``RunRow`` has one run's varied settings (``point``) and
+A cell is a heading with a value. A ``RunRow`` has one run's varied settings and
 figures. Amounts are in minor units, such as cents. A *screened* row is a quick estimate, from a run
 of the market without consensus. The manual is generated from the lists in the docstrings here.
 """
@@ -13,7 +13,6 @@ from chainsim.results.values.money.totals import COLUMNS
 from chainsim.studies.planning.money import FAILED_AND_LATE
 from chainsim.studies.planning.variation import RunRow, contract_figure_names, limited_figures
 from chainsim.studies.stress.ranking import Ranking
-from scenarios.syntax.overrides import parse_setting
 from scenarios.tables.metrics import METRICS, MONEY_FIGURES, URGENT_FIGURES
 
 FIGURES: Final = (
@@ -34,7 +33,7 @@ def csv_lines(rows: Sequence[RunRow]) -> list[dict[str, object]]:
     hidden = set() if has_urgent else set(URGENT_FIGURES).difference(limited)
     names = [name for name in MONEY_FIGURES if name not in hidden]
     # Runs may vary different settings, but every line of a CSV file needs the same columns.
-    paths = {parse_setting(setting).path: None for row in rows for setting in row.point}
+    paths = {setting.path: None for row in rows for setting in row.settings}
     paths.pop("seed", None)
     built_in = (name for name in limited if name in METRICS)
     of_contracts = contract_figure_names(rows)
@@ -154,7 +153,7 @@ def cells(row: RunRow) -> Iterator[tuple[str, object]]:
     - ``CONTRACT.FIGURE``, ``CONTRACT.FIGURE.unit``: Each figure of a contract, and its unit. Its
       money is in major units.
     """
-    for setting in map(parse_setting, row.point):
+    for setting in row.settings:
         if setting.path != "seed":  # already one of FIGURES
             yield setting.path, setting.value
     for name in FIGURES:

@@ -12,8 +12,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from chainsim.studies.planning.variation import RunRow
-from chainsim.studies.stress.journal import Searched
+from chainsim.studies.stress.journal import Searched, StoredRow
 from tests.cases import sized
 from tests.stored.outputs import json_keys
 from tests.stored.releases import STORED, releases_with
@@ -87,7 +86,7 @@ def assert_decodes_without_loss(file: Path, kind: type[msgspec.Struct]) -> None:
 def test_the_journal_of_a_released_stress_test_decodes_without_loss(
     commit: str, sample: str
 ) -> None:
-    assert_decodes_without_loss(stored_folder(commit, sample) / "journal.jsonl", RunRow)
+    assert_decodes_without_loss(stored_folder(commit, sample) / "journal.jsonl", StoredRow)
 
 
 @pytest.mark.parametrize("commit", SEARCHING_RELEASES)

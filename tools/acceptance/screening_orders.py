@@ -16,6 +16,7 @@ from chainsim.studies.planning.measuring import measure
 from chainsim.studies.stress.screening.refusals import NeedsFullRuns
 from chainsim.studies.stress.screening.rows import screen_tasks
 from scenarios.support.rng import Stream
+from scenarios.syntax.overrides import setting_of
 from tools.acceptance.command import Scale, Verdict
 from tools.acceptance.screening import (
     CITIES,
@@ -110,7 +111,7 @@ def compare_at_orders(seed: int) -> dict[str, Any]:
             market.faults[0], node=rng.pick(targets), at=start_s * 10**6, for_=length_s * 10**6
         )
         title = f"{fault.kind} of {fault.node} at {start_s} s for {length_s} s"
-        tasks[number] = replace(market, faults=(fault,)), (title,)
+        tasks[number] = replace(market, faults=(fault,)), (setting_of("outage", title),)
     network = list(NETWORKS)[seed % len(NETWORKS)]
     if network == "besu":  # its empty blocks make a full run several times as slow
         tasks = {number: tasks[number] for number in range(0, len(tasks), 3)}
@@ -125,7 +126,7 @@ def compare_at_orders(seed: int) -> dict[str, Any]:
         harmed += any(map(any, pair))
         hold_ups.append([run.money.amount("PKR", "value_held_up") for run in (row, full)])
         if pair[0] != pair[1]:
-            different[row.point[0]] = pair
+            different[row.settings[0].value] = pair
     return {
         "network": network,
         "is_tight": has_tight_cash(seed),

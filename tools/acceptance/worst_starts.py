@@ -178,7 +178,7 @@ def every_minute(seed: int) -> dict[str, Any]:
         tasks = {}
         for start_us in expand_starts_us("every:1m", scenario):
             moved = replace(scenario.faults[0], at=start_us)
-            tasks[start_us] = replace(scenario, faults=(moved,)), (str(start_us),)
+            tasks[start_us] = replace(scenario, faults=(moved,)), ()
         largest[target] = _largest(list(screen_tasks(tasks).values()))
     return largest
 

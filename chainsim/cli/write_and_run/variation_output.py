@@ -28,7 +28,7 @@ from chainsim.report.terminal import layout
 from chainsim.report.wording.network.steady_load import load_limit_of
 from chainsim.studies.planning.medians import group_by_point
 from chainsim.studies.planning.money import HARM_PHRASES
-from chainsim.studies.planning.variation import Point, RunRow
+from chainsim.studies.planning.variation import Point, RunRow, texts_of
 from chainsim.support.text.quantities import plural
 from scenarios.loading.reading.by_hand import RATE
 from scenarios.tables.metrics import PROGRAMME_PEAKS
@@ -108,9 +108,9 @@ def _show_load_notes(rows: Sequence[RunRow]) -> None:
     details: dict[Point, str] = {}  # Each setting gets the note of its first seed that fell behind.
     for row in rows:
         if row.load and (limit := load_limit_of(row.load)) and limit.detail:
-            details.setdefault(row.point, limit.detail)
+            details.setdefault(row.settings, limit.detail)
     for point, detail in details.items():
-        console.print(Text(f"{', '.join(point)}: {detail}", "dim"))
+        console.print(Text(f"{', '.join(texts_of(point))}: {detail}", "dim"))
     if count := sum(bool(load.probed_us) for load in loads):
         note = "the load was repeated for longer to get the rate served and verdict"
         console.print(f"in {plural(count, 'run')}, {note}", style="dim")
@@ -122,7 +122,7 @@ def _show_load_notes(rows: Sequence[RunRow]) -> None:
 def show_conclusion(point: Point, answer: Capacity) -> None:
     """Prints the result of the capacity search that was made with the settings ``point``."""
     console = output.console()
-    settings = f"{', '.join(point)}: " if point else ""
+    settings = f"{', '.join(texts_of(point))}: " if point else ""
     console.print(Text(f"\n{settings}{answer.verdict}", "bold"))
     details = layout.borderless_table("", "", header=False)
     for label, text in answer.details:

@@ -59,7 +59,6 @@ from chainsim.studies.planning.setting_labels import headings, labels
 from chainsim.studies.planning.variation import RunRow, contract_figure_names, limited_figures
 from chainsim.studies.stress.ranking import DELAY, HELD_UP
 from chainsim.support.text.quantities import long_duration
-from scenarios.syntax.overrides import parse_setting
 from scenarios.tables.metrics import (
     ESCAPED,
     LOAD_PERCENTILES,
@@ -147,7 +146,7 @@ class ResultColumn(NamedTuple):
 def search_columns(trials: Iterable[Trial]) -> list[ResultColumn]:
     """Table columns for capacity searches: each value's worst result and longest load duration."""
     results, lengths = [], []
-    for _, group in groupby(trials, key=lambda trial: trial.row.point):
+    for _, group in groupby(trials, key=lambda trial: trial.row.settings):
         alike = list(group)
         results.append(_trial_result_text(max(alike, key=lambda trial: trial.failure)))
         length_us = max(trial.row.load_us or 0 for trial in alike)
@@ -191,7 +190,7 @@ def load_tables(
     ``is_brief``, one with the other figures. Any ``extra`` columns replace "keeps up"."""
     groups = list(group_by_point(rows).values())
     settings, others = _columns(rows, width, ())
-    paths = (parse_setting(setting).path for setting in rows[0].point)
+    paths = (setting.path for setting in rows[0].settings)
     # The column of a varied rate is replaced by the rate that was offered.
     settings = [
         column for path, column in zip(paths, settings, strict=True) if not path.endswith("].rate")
@@ -279,7 +278,7 @@ def _columns(
     """The setting columns, and the result columns: verdict, ``extra``, money and medians."""
     points = group_by_point(in_business_currency(rows))
     groups = points.values()
-    settings = list(zip(headings(rows[0].point), *labels(list(points)), strict=True))
+    settings = list(zip(headings(rows[0].settings), *labels(list(points)), strict=True))
     figures = [
         ResultColumn("verdict", [_worst_verdict_cell(runs) for runs in groups]),
         *extra,

@@ -7,7 +7,7 @@ The form of the values selects one of three modes:
   ``--screen``, the runs are first only estimated, without consensus, and the worst are confirmed.
 - ``LOW..HIGH`` with ``--limit`` is a *search* for the highest value at which the limit is met.
 
-A ``Point`` is one combination of settings, as ``PATH=VALUE`` texts. A ``RunRow`` is a run's result.
+A ``Point`` is one combination of settings. A ``RunRow`` is a run's result.
 """
 
 from collections import Counter
@@ -36,10 +36,10 @@ from chainsim.cli.write_and_run.variation_table import (
     search_columns,
 )
 from chainsim.runs.follow_ups.loads.joint_load import MAX_REQUESTS
-from chainsim.studies.planning.variation import Point, RunRow, setting_combinations
+from chainsim.studies.planning.variation import Point, RunRow, setting_combinations, texts_of
 from chainsim.studies.stress.confirmation import ScreenedRuns, confirmation_notice
 from chainsim.studies.stress.findings.analysis import Analysis
-from chainsim.studies.stress.outages.ranges import START_PATH, is_range
+from chainsim.studies.stress.outages.ranges import chosen_by, is_range
 from chainsim.studies.stress.outages.variants import Variants, Varied
 from chainsim.studies.stress.ranking import Ranking
 from chainsim.studies.stress.runs import Runs
@@ -50,7 +50,7 @@ from chainsim.support.system.cores import available_cores
 from scenarios.loading.reading.by_hand import LIMIT, SEARCH, with_options
 from scenarios.schema import Scenario
 from scenarios.support import shell
-from scenarios.syntax.overrides import parse_setting, split_values
+from scenarios.syntax.overrides import parse_setting, setting_of, split_values
 
 PAGE: Final = ".html"
 """The suffix for which ``--chart`` writes a stress test's page instead of a picture."""
@@ -78,7 +78,7 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
     if request.limits and len(searched) > 1:
         raise Refused("a search requires one range, and lists or single values for other settings")
     if not request.limits:
-        is_start = any(START_PATH.fullmatch(path) for path, _ in searched)
+        is_start = any(chosen_by(path) == "start" for path, _ in searched)
         raise Refused(
             'a search requires one range and a limit, like --vary "network.loss=0..0.2" '
             '--limit "finality_p99 <= 1s"'
@@ -117,7 +117,7 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
         if warning and not request.screen:
             output.note(f"warning: {warning}")
 
-    limits = [f"{LIMIT}={text}" for text in request.limits]
+    limits = [setting_of(LIMIT, text) for text in request.limits]
     with count_progress_callback("scenarios prepared") as show:
         variants = Variants(
             lambda point: _load(request, None, (*point, *limits)),
@@ -186,7 +186,7 @@ def _print_searches(
 ) -> None:
     """Prints the trials of all searches in one table, and then the conclusion of each."""
     trials = [
-        replace(trial, row=replace(trial.row, point=(*point, *trial.row.point)))
+        replace(trial, row=replace(trial.row, settings=(*point, *trial.row.settings)))
         for point, answer in answers.items()
         for trial in answer.trials
     ]
@@ -198,7 +198,7 @@ def _print_searches(
         output.write(variation_export.as_csv(rows, None, cells))
     elif request.as_json:
         searches = {
-            point: variation_export.as_json(answer.rows, answer)
+            texts_of(point): variation_export.as_json(answer.rows, answer)
             for point, answer in answers.items()
         }
         several = {"searches": [{"point": point, **fields} for point, fields in searches.items()]}
@@ -301,7 +301,7 @@ def _run_capacity_searches(
         return _load(request, seed, (*other, *point))
 
     for other in others:  # validate all first, so that errors are reported at once
-        load_with(other, None, (f"{path}={low}", f"{SEARCH}="))
+        load_with(other, None, (setting_of(path, low), setting_of(SEARCH, "")))
     if request.tests_load:
         output.note(
             f"A search lengthens some of its loads, to at most {MAX_REQUESTS:,} transactions."
@@ -310,7 +310,7 @@ def _run_capacity_searches(
     answers: dict[Point, Capacity] = {}
     for other in others:
         if other:
-            output.note(", ".join(other))
+            output.note(", ".join(texts_of(other)))
         try:
             with interruptible():
                 answers[other] = search_capacity(
@@ -335,13 +335,12 @@ def _run_capacity_searches(
     return answers
 
 
-def _overrides(request: Request, point: Point) -> Point:
+def _overrides(request: Request, point: Point) -> tuple[str, ...]:
     """All settings to override in one run. If ``--validators`` is varied, the point's first setting
     is the number of validators."""
     if not request.resizes:
-        return (*request.overrides, *point)
-    size, *others = point
-    return with_options((*request.overrides, *others), [parse_setting(size).value], ())
+        return (*request.overrides, *texts_of(point))
+    return with_options((*request.overrides, *texts_of(point[1:])), [point[0].value], ())
 
 
 def _load(request: Request, seed: int | None, point: Point) -> Scenario:

@@ -24,9 +24,6 @@ from nodes.ledger.memo import ExecutionMemo
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import Expect
 
-WITH_BASELINE: Final = "expect.beside=undisturbed"
-"""The override that asks for the comparison."""
-
 type BaselineSource = Callable[[Play, OnProgress], Reference | None]
 """A function that supplies the baseline of a played run, such as ``run_baseline``."""
 

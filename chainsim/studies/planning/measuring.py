@@ -52,7 +52,7 @@ def measure(
     *,
     needs: Needs = OF_TABLES,
 ) -> RunRow:
-    """Runs and measures a scenario to which the overrides in ``point`` are already applied.
+    """Runs and measures a scenario to which the settings in ``point`` are already applied.
     ``steady`` is the load of a capacity search, whose backlog and rates are measured. Without it,
     the backlog is that of the load that stops last, and rates cover the whole run. ``needs`` has
     the follow-ups beyond the scenario's own. Raises ``Abandoned`` after the deadline."""
@@ -84,7 +84,7 @@ def _row_of_schedule(scenario: Scenario, point: Point) -> RunRow:
     assert steps
     skipped = f"{steps.skipped:,} of {plural(steps.steps, 'step')} (skipped as impossible)"
     return RunRow(
-        point=point,
+        settings=point,
         seed=scenario.seed,
         exit_code=int(result.exit_code),
         verdict=_verdict(outcome),
@@ -131,7 +131,7 @@ class MeteredRun:
         # Pass on the bottleneck of the measured period, so that it isn't identified again.
         known = {(self._utilisation.since_us, self._utilisation.until_us): bottleneck}
         row = RunRow(
-            point=point,
+            settings=point,
             seed=scenario.seed,
             exit_code=int(result.exit_code),
             verdict=_verdict(outcome),

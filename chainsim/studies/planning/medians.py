@@ -19,7 +19,7 @@ def group_by_point(rows: Iterable[RunRow]) -> dict[Point, list[RunRow]]:
     """Groups runs by their settings, in order of first appearance."""
     groups: dict[Point, list[RunRow]] = {}
     for row in rows:
-        groups.setdefault(row.point, []).append(row)
+        groups.setdefault(row.settings, []).append(row)
     return groups
 
 

@@ -1,6 +1,6 @@
 """Short labels for the settings that ``run --vary`` varies, and for their values.
 
-A ``Point`` is one combination of settings, each as ``PATH=VALUE``. For example,
+A ``Point`` is one combination of settings. For example,
 ``faults=[{kind="crash",node="v1",at="5s"}]`` gets the heading "faults" and the label "crash v1".
 """
 
@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from scenarios.syntax.overrides import parse_setting, parse_value
+from scenarios.syntax.overrides import parse_value
 
 if TYPE_CHECKING:
     from chainsim.studies.planning.variation import Point
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 def headings(point: Point) -> list[str]:
     """A heading per setting: the last part of its path, or the full path if that is ambiguous."""
-    paths = [parse_setting(setting).path for setting in point]
+    paths = [setting.path for setting in point]
     last = [path.rpartition(".")[2] for path in paths]
     return last if len(set(last)) == len(last) else paths
 
@@ -25,9 +25,7 @@ def headings(point: Point) -> list[str]:
 def labels(points: Sequence[Point]) -> list[tuple[str, ...]]:
     """Short table labels for each combination of varied settings; distinct for distinct values."""
     columns = zip(*points, strict=True)
-    labelled = (
-        _value_labels([parse_setting(setting).value for setting in column]) for column in columns
-    )
+    labelled = (_value_labels([setting.value for setting in column]) for column in columns)
     return list(zip(*labelled, strict=True))
 
 

@@ -19,11 +19,11 @@ from chainsim.results.values.outcome import Concern
 from chainsim.results.values.steady_load import Backlog, Bottleneck, ServedLoad
 from chainsim.studies.planning.money import Money
 from chainsim.support.exit_codes import Refused
-from scenarios.syntax.overrides import parse_setting
+from scenarios.syntax.overrides import Setting, setting_of
 from scenarios.tables.metrics import MONEY_FIGURES
 
-Point = tuple[str, ...]
-"""One combination of overrides, such as ``("network.loss=0.05",)``."""
+Point = tuple[Setting, ...]
+"""One combination of settings, such as a packet loss of 0.05 with the protocol QBFT."""
 
 MAX_GRID: Final = 100_000
 """The maximum number of runs in a table of combinations and seeds."""
@@ -36,7 +36,7 @@ run passes with concerns. ``unmet``: only an expectation fails. A violation coun
 class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     """The measurements of one run with one setting and seed. A screened run has only money."""
 
-    point: Point
+    settings: Point = msgspec.field(name="point")
     """The varied settings, each as ``PATH=VALUE``."""
     seed: int
     """The run's seed."""
@@ -105,9 +105,14 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     """The run's ``outcome.concerns``."""
 
     @property
+    def point(self) -> tuple[str, ...]:
+        """The varied settings as users see them, each as ``PATH=VALUE``."""
+        return texts_of(self.settings)
+
+    @property
     def load(self) -> ServedLoad | None:
         """The steady load that a varied setting belongs to, or else the first."""
-        varied = {parse_setting(setting).path.partition(".")[0] for setting in self.point}
+        varied = {setting.path.partition(".")[0] for setting in self.settings}
         varied_loads = [load for load in self.loads if f"workload[{load.workload}]" in varied]
         return next(iter(varied_loads or self.loads), None)
 
@@ -138,8 +143,7 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def varies_liquidity(self) -> bool:
         """Whether a varied setting changes the parties' cash or credit."""
-        paths = (parse_setting(setting).path for setting in self.point)
-        return any(path.endswith((".cash_scale", ".haircut")) for path in paths)
+        return any(setting.path.endswith((".cash_scale", ".haircut")) for setting in self.settings)
 
     @property
     def is_growing(self) -> bool:
@@ -157,6 +161,11 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
         return self.verdict in ("holds", "warning")
 
 
+def texts_of(point: Point) -> tuple[str, ...]:
+    """Each setting as ``PATH=VALUE``, for an output or a journal."""
+    return tuple(setting.text for setting in point)
+
+
 def limited_figures(rows: Iterable[RunRow]) -> list[str]:
     """The figures that have a limit in any of the runs. Every table has a column for each."""
     names = chain.from_iterable(row.limited for row in rows)
@@ -171,7 +180,7 @@ def contract_figure_names(rows: Iterable[RunRow]) -> list[str]:
 def screened_row(point: Point, seed: int, money: Money, halt_us: int = 0) -> RunRow:
     """The row of a run of the market alone."""
     return RunRow(
-        point=point,
+        settings=point,
         seed=seed,
         verdict="screened",
         metrics={},
@@ -192,7 +201,7 @@ def require_small_grid(sizes: Iterable[int]) -> None:
 
 
 def setting_combinations(varied: Sequence[tuple[str, Sequence[str]]]) -> list[Point]:
-    """Every combination of the settings' values as ``path=value``, the last varying fastest."""
+    """Every combination of the settings' values, the last varying fastest."""
     require_small_grid(len(values) for _, values in varied)
-    named = [[f"{path}={value}" for value in values] for path, values in varied]
+    named = [[setting_of(path, value) for value in values] for path, values in varied]
     return list(product(*named))

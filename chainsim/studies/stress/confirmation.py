@@ -161,7 +161,7 @@ class ScreenedRuns(Runs):
         """The tasks that a selection picks, but that are still only screened."""
         ranking = Ranking(self._variants.figure or "", self.rows, outages=self._variants.outages)
         selected = chain.from_iterable(select(ranking) for select in self._selections)
-        wanted = {(row.point, row.seed) for row in selected if row.is_screened}
+        wanted = {(row.settings, row.seed) for row in selected if row.is_screened}
         return [
             index
             for index, (scenario, point) in enumerate(self._tasks)

@@ -1,10 +1,11 @@
 """Keeps the finished results of a stress test on disk, so that it can resume.
 
 A *row* is the result of one outage, either *screened* (estimated without consensus) or from a full
-run. A ``Point`` is a tuple of ``PATH=VALUE`` overrides. A second file keeps the results of the
+run. Its settings are stored as ``PATH=VALUE`` texts. A second file keeps the results of the
 *search*, which looks for the most harmful time at which each target's outage could start.
 """
 
+from collections.abc import Callable
 from glob import escape
 from hashlib import sha256
 from itertools import chain, count
@@ -12,6 +13,7 @@ from pathlib import Path
 from typing import Final
 
 import msgspec
+from msgspec.structs import asdict
 
 from chainsim._version import __version__
 from chainsim.explore.sweep.journal_file import NAME, JournalFile
@@ -22,17 +24,26 @@ from chainsim.support.exit_codes import writing
 from chainsim.support.text.quantities import plural
 from chainsim.users_protocols.external.protocol_code import UNKNOWN, running_digest
 from scenarios.loader import resolved_toml
+from scenarios.syntax.overrides import parse_setting
 from scenarios.user_code.users_code import users_code, users_code_of_all
 
 FORMAT: Final = 1
 STARTS: Final = "starts.jsonl"
 """The file beside the journal that keeps the results of the search."""
+Texts = tuple[str, ...]
+"""Settings as they are stored."""
+
+
+class StoredRow(RunRow, frozen=True, kw_only=True):
+    """A row as it is stored."""
+
+    settings: Texts = msgspec.field(name="point")  # type: ignore[assignment]
 
 
 class Searched(msgspec.Struct, frozen=True):
     """The result of the search among some targets of one market."""
 
-    settings: Point
+    settings: Texts
     seed: int
     targets: tuple[Target, ...]
     picks: tuple[tuple[Target, int], ...]
@@ -69,15 +80,17 @@ class Journal:
         header = _Header(FORMAT, __version__, _inputs_digest(variants, code))
         self._rows: Final[dict[tuple[Point, int, bool], RunRow]] = {}
         """The saved rows by (point, seed, whether screened)."""
-        self._searches: Final[dict[tuple[Point, int, tuple[Target, ...]], Searched]] = {}
+        self._searches: Final[dict[tuple[Texts, int, tuple[Target, ...]], Searched]] = {}
         with writing(folder):
             self.folder: Final = _own_folder(folder, header)
             self._file: Final = JournalFile(self.folder)
             self._starts: Final = JournalFile(self.folder, STARTS)
             is_begun = self._file.header(_Header) == header
             if resume and is_begun:
-                for row in self._file.entries(RunRow):
-                    self._rows[row.point, row.seed, row.is_screened] = row
+                for stored in self._file.entries(StoredRow):
+                    point = tuple(map(parse_setting, stored.settings))
+                    row = _as_kind(RunRow, stored, point)
+                    self._rows[point, row.seed, row.is_screened] = row
                 self._file.resume()
             else:
                 self._file.restart(header)
@@ -106,9 +119,9 @@ class Journal:
         return self._rows.get((point, seed, is_screened))
 
     def add(self, row: RunRow) -> None:
-        self._file.append(row)
+        self._file.append(_as_kind(StoredRow, row, row.point))
 
-    def searched(self, settings: Point, seed: int, targets: tuple[Target, ...]) -> Searched | None:
+    def searched(self, settings: Texts, seed: int, targets: tuple[Target, ...]) -> Searched | None:
         """The search of an earlier attempt, if there is one."""
         return self._searches.get((settings, seed, targets))
 
@@ -120,6 +133,11 @@ class Journal:
             self._file.close()
         finally:
             self._starts.close()
+
+
+def _as_kind[T](kind: Callable[..., T], row: RunRow, settings: Point | Texts) -> T:
+    """Copy a row to or from its stored form, which differs only in its ``settings``."""
+    return kind(**asdict(row) | {"settings": settings})
 
 
 def _own_folder(first: Path, header: _Header) -> Path:

@@ -54,10 +54,10 @@ def worst_cases(scenarios: Mapping[Point, Scenario], ranking: Ranking) -> Iterat
     """Yield the worst run for each limit and each choice of settings, over all seeds."""
     groups: dict[tuple[Point, ExpectMetric], list[RunRow]] = {}
     for row in ranking.rows:
-        for metric in scenarios[row.point].expect.metric:
+        for metric in scenarios[row.settings].expect.metric:
             groups.setdefault((ranking.outage(row).settings, metric), []).append(row)
     for (settings, metric), rows in groups.items():
-        scenario = scenarios[rows[0].point]
+        scenario = scenarios[rows[0].settings]
         if is_limit(metric, scenario):
             asset = parse_amount(metric.value, decimals_of(scenario)).asset
             # Estimates are judged by the code that judges a run, and from the same totals.

@@ -122,7 +122,7 @@ class Ranking:
 
     def outage(self, row: RunRow) -> PlannedOutage:
         """The target, the start and the settings of a run."""
-        return self.outages.get(row.point) or read_outage(row.point)
+        return self.outages.get(row.settings) or read_outage(row.settings)
 
     def value(self, row: RunRow, asset: str) -> int | None:
         """A run's figure; None if it is unknown."""
@@ -165,14 +165,14 @@ class Ranking:
         # may do harm only because its outage happens to end exactly at a deadline. The search picks
         # the latest start that still blocks a transaction, so its outage has the most time to
         # spare.
-        yield self.outages[row.point].is_added if row.point in self.outages else False
+        yield self.outages[row.settings].is_added if row.settings in self.outages else False
         yield from (row.metrics.get(name, 0) for name in TIE_BREAKERS)
 
     def worst_seeds(self, asset: str) -> list[RunRow]:
         """The worst run of each combination of settings, in the order of one asset."""
         worst_by_point: dict[Point, RunRow] = {}
         for row in self.orders[asset]:
-            worst_by_point.setdefault(row.point, row)
+            worst_by_point.setdefault(row.settings, row)
         return list(worst_by_point.values())
 
     def places(self) -> list[Place]:
@@ -189,5 +189,5 @@ class Ranking:
         )
         best: dict[tuple[Point, int], Place] = {}
         for place in places:
-            best.setdefault((place.row.point, place.row.seed), place)
+            best.setdefault((place.row.settings, place.row.seed), place)
         return list(best.values())

@@ -1,8 +1,8 @@
 """Runs each combination of settings of a stress test or of ``run --vary``, and keeps the results.
 
-A *task* is a scenario to run, with its ``Point``: the tuple of ``path=value`` overrides that made
-it. A task is known by its index, and its result is a *row*. The *journal* is a file of finished
-rows, from which an interrupted test resumes.
+A *task* is a scenario to run, with its ``Point``: the tuple of settings that made it. A task is
+known by its index, and its result is a *row*. The *journal* is a file of finished rows, from
+which an interrupted test resumes.
 
 ``run --vary`` knows all its tasks from the start. ``chainsim stress`` begins with a *grid*: an
 outage of each *target* (such as a city or a bank) at regular start times. A search then looks for

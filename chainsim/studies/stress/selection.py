@@ -109,8 +109,8 @@ def _latest_finish(rows: Sequence[RunRow], asset: str) -> RunRow | None:
 
 def critical_institutions(ranking: Ranking) -> list[Target]:
     """The single institutions under the first setting, the most critical first."""
-    first = {row.point for row in group_by_setting(ranking)[0]}
-    outages = (ranking.outage(row) for _, _, row in ranking.places() if row.point in first)
+    first = {row.settings for row in group_by_setting(ranking)[0]}
+    outages = (ranking.outage(row) for _, _, row in ranking.places() if row.settings in first)
     return list(dict.fromkeys(outage.target for outage in outages if outage.is_institution))
 
 
@@ -146,7 +146,7 @@ def leading_rows(ranking: Ranking) -> Iterator[RunRow]:
         yield from order[:LEADING]
         yield order[failed.index(max(failed))]
         # Going from best to worst leaves the worst row of each setting in the dict.
-        yield from {market_settings(row.point): row for row in reversed(order)}.values()
+        yield from {market_settings(row.settings): row for row in reversed(order)}.values()
 
 
 def longest_halts(ranking: Ranking) -> Iterator[RunRow]:

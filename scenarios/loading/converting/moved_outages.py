@@ -21,7 +21,9 @@ from scenarios.syntax.toml_writer import to_document
 from scenarios.values.units import parse_moment, show_duration
 
 
-def with_moved_outages(scenario: Scenario, settings: Sequence[str]) -> Scenario | None:
+def with_moved_outages(
+    scenario: Scenario, settings: Sequence[overrides.Setting]
+) -> Scenario | None:
     """Apply overrides of the faults' ``node``, ``nodes``, ``at`` and ``for`` to a scenario.
 
     Returns None if the caller must load the file in full instead, which also reports any errors.
@@ -31,7 +33,7 @@ def with_moved_outages(scenario: Scenario, settings: Sequence[str]) -> Scenario 
     if not all(fault.OUTAGE for fault in scenario.faults):
         return None
     tables = [to_document(fault, brief=True) for fault in scenario.faults]
-    for setting in map(overrides.parse_setting, settings):
+    for setting in settings:
         match overrides.parse_path(setting.path):
             case "faults", int(index), "node" | "nodes" | "at" | "for" as field:
                 if field.startswith("node"):

@@ -13,6 +13,7 @@ from scenarios.loading.cross_field_rules.rules import selectable_cities
 from scenarios.places.cities import client_cities, stated_cities
 from scenarios.syntax.similar_names import similar_pairs
 from tests.cases import sized
+from tests.points import point_of
 
 KENYA = """
 schema = 6
@@ -106,7 +107,7 @@ def test_no_city_can_be_selected_while_a_validator_or_sender_has_none(settings, 
         load(*settings)
     scenario = load(*settings, "faults[0].node=v0")
     assert selectable_cities(scenario) == []
-    assert with_moved_outages(scenario, ["faults[0].node=city:nairobi"]) is None
+    assert with_moved_outages(scenario, point_of("faults[0].node=city:nairobi")) is None
     with pytest.raises(chainsim.Refused, match=f"every:city: .* no city: {who}"):
         chainsim.vary(scenario, {"faults[0].node": ["every:city"]}, jobs=1)
 

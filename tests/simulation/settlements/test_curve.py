@@ -8,7 +8,7 @@ import pytest
 import chainsim
 from chainsim.report.drawing.curve import curve_figure
 from chainsim.results.values.money.totals import Settlements
-from chainsim.runs.follow_ups.baseline import WITH_BASELINE
+from tests.points import WITH_BASELINE
 from tests.unit.cli.stress_market import MARKET, RATE
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]

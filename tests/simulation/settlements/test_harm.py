@@ -4,7 +4,7 @@ import pytest
 
 import chainsim
 from chainsim.report.wording.outcome.verdict import full_verdict
-from chainsim.runs.follow_ups.baseline import WITH_BASELINE
+from tests.points import WITH_BASELINE
 from tests.simulation.markets.euro_market import AUCTION, MARKET, OFFER, QUORUM, TRADE, pay, step
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]

@@ -7,8 +7,8 @@ import pytest
 import chainsim
 from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.report.wording.settlements import money as wording
-from chainsim.runs.follow_ups.baseline import WITH_BASELINE
 from tests.cases import sized
+from tests.points import WITH_BASELINE
 from tests.simulation.markets import euro_market
 from tests.unit.cli.stress_market import MARKET, RATE
 

@@ -5,9 +5,9 @@ import pytest
 import chainsim
 from chainsim.results.values.money.figures import money_figure
 from chainsim.results.values.money.totals import Impact, Settlements
-from chainsim.runs.follow_ups.baseline import WITH_BASELINE
 from chainsim.support.exit_codes import Refused
 from scenarios.tables.metrics import MONEY_FIGURES
+from tests.points import WITH_BASELINE
 from tests.unit.cli.stress_market import MARKET, RATE
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]

@@ -5,7 +5,7 @@ import pytest
 import chainsim
 from chainsim.report.wording.settlements.money import attributed
 from chainsim.report.wording.settlements.obligations import fault_attribution
-from chainsim.runs.follow_ups.baseline import WITH_BASELINE
+from tests.points import WITH_BASELINE
 from tests.unit.cli.printed import told
 
 pytestmark = pytest.mark.slow

@@ -8,7 +8,7 @@ import chainsim
 from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.report.wording.story.result_line import result_line
 from chainsim.report.wording.summary.overview import overview_of
-from chainsim.runs.follow_ups.baseline import WITH_BASELINE
+from tests.points import WITH_BASELINE
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import brief_words, told
 

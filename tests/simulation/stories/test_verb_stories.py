@@ -10,8 +10,8 @@ from chainsim.report.wording.summary.money_tables import objective_table
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
-from chainsim.runs.follow_ups.baseline import WITH_BASELINE
 from scenarios.loader import load_text
+from tests.points import WITH_BASELINE
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import told
 

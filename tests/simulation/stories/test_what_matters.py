@@ -18,6 +18,7 @@ from chainsim.results.values.summary import from_json, to_json
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.studies.planning.measuring import measure
+from tests.points import point_of
 from tests.simulation.markets.market_day import down, leg, outage, pay, scenario, script, step
 from tests.unit.cli.printed import brief_words, told
 from tests.unit.dashboard.support import finish, live
@@ -136,7 +137,7 @@ def test_the_only_currency_of_business_is_shown_exactly_and_figures_keep_their_u
 
 def test_the_table_of_a_variation_shows_the_only_currency_of_business():
     market = scenario(script(IN_RUPEES), down("c", "2m"), duration="10m", settings=RUPEES)
-    (table,) = tables([measure(market, ("seed=1",))], 400)
+    (table,) = tables([measure(market, point_of("seed=1"))], 400)
     cells = {column.header: str(*column.cells) for column in table.columns}
     assert cells["value\nheld up"] == "5,000.00 INR (never)"
 

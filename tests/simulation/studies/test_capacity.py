@@ -196,7 +196,7 @@ def model(monkeypatch: pytest.MonkeyPatch, template: RunRow) -> Callable[[Model]
         height = load.length_us // SECOND_US
         return replace(
             template,
-            point=point,
+            settings=point,
             seed=scenario.seed,
             load_us=load.length_us,
             metrics={"finality_p99": wait_us, "finality_max": wait_us, "height": height},
@@ -499,7 +499,7 @@ def test_short_load_rules_out_the_lowest_rate_only_if_its_p95_misses_too(
 ) -> None:
     def with_tail(scenario: Scenario, point: Point, load: SteadyLoad) -> RunRow:
         metrics = {"load_p50": 1, "load_p95": 2 * SECOND_US, "load_p99": 4 * SECOND_US}
-        return replace(template, point=point, load_us=load.length_us, metrics=metrics)
+        return replace(template, settings=point, load_us=load.length_us, metrics=metrics)
 
     monkeypatch.setattr(searching, "measure", with_tail)
     found = finished(

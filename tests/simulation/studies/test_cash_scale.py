@@ -10,6 +10,7 @@ from chainsim.studies.planning.measuring import measure
 from scenarios.loader import load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.support.keys import Keys
+from tests.points import point_of
 
 pytestmark = pytest.mark.slow
 
@@ -93,7 +94,7 @@ def test_the_bounds_are_the_same_whether_or_not_the_payments_settle(scale, used)
 
 
 def test_the_chart_has_unsettled_value_and_delay_in_order_of_cash():
-    points = [(f"genesis.cash_scale={scale}",) for scale in (1, 0.1, 0.5)]
+    points = [point_of(f"genesis.cash_scale={scale}") for scale in (1, 0.1, 0.5)]
     rows = [measure(load_text(MARKET, overrides=point), point) for point in points]
     assert rows[0].varies_liquidity
     figure = Figure()
@@ -105,7 +106,7 @@ def test_the_chart_has_unsettled_value_and_delay_in_order_of_cash():
 
 def test_late_value_is_charted_and_harm_without_faults_is_explained():
     outage = ('faults=[{kind="crash", node="a", at="690m", for="4h"}]', "expect.beside=undisturbed")
-    points = [(f"genesis.cash_scale={scale}",) for scale in (0.1, 1)]
+    points = [point_of(f"genesis.cash_scale={scale}") for scale in (0.1, 1)]
     rows = [measure(load_text(MARKET, overrides=(*outage, *point)), point) for point in points]
     figure = Figure()
     plot_liquidity(figure, rows)

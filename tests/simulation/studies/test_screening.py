@@ -23,6 +23,7 @@ from chainsim.studies.stress.screening.probe import FaultProbe
 from chainsim.support.exit_codes import Refused
 from scenarios.loading.converting.moved_outages import with_moved_outages
 from tests.cases import sized
+from tests.points import point_of
 from tests.simulation.studies.estimated import estimate
 from tests.simulation.studies.screened_day import DAY
 
@@ -172,13 +173,13 @@ def test_screening_refuses_to_rank_by_a_latency():
 @pytest.mark.parametrize("node", ["b", "owner:state", "city:north"])
 def test_a_moved_outage_equals_the_loaded_one(first, node):
     settings = [f"faults[0].node={node}", "faults[0].at=2027-03-01T12:00:00", "faults[0].for=5m"]
-    moved = with_moved_outages(load(DAY, [f"faults[0].node={first}"]), settings)
+    moved = with_moved_outages(load(DAY, [f"faults[0].node={first}"]), point_of(*settings))
     assert moved == load(DAY, settings)
 
 
 @pytest.mark.parametrize("setting", ["node=nobody", "at=2027-03-02T12:00:00", "kind=pause"])
 def test_an_invalid_move_or_another_change_is_left_to_the_loader(setting):
-    assert with_moved_outages(load(DAY), [f"faults[0].{setting}"]) is None
+    assert with_moved_outages(load(DAY), point_of(f"faults[0].{setting}")) is None
 
 
 @pytest.mark.slow
@@ -187,7 +188,7 @@ def test_rows_of_a_small_market_share_a_fork_and_equal_those_screened_alone(
     monkeypatch, max_replayed, forks
 ):
     points = [
-        (f"faults[0].node={party}", f"faults[0].at=2027-03-01T{time}:00")
+        point_of(f"faults[0].node={party}", f"faults[0].at=2027-03-01T{time}:00")
         for party in ("a", "b")
         for time in ("16:30", "09:00", "12:00")
     ]

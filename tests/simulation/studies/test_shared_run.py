@@ -13,12 +13,13 @@ from msgspec.structs import replace
 from chainsim.api.loading import load
 from chainsim.results.history.run_history import History
 from chainsim.results.storage.agreed_chain import AgreedChain
-from chainsim.runs.follow_ups.baseline import SHARED, WITH_BASELINE
+from chainsim.runs.follow_ups.baseline import SHARED
 from chainsim.runs.paired_runs.child_processes import Children, Forks, await_readable
 from chainsim.studies.planning.measuring import OF_TABLES, MeteredRun, measure
 from chainsim.studies.stress import shared_run
 from chainsim.studies.stress.shared_run import SharedRun, can_branch
 from tests.cases import sized
+from tests.points import WITH_BASELINE
 from tests.simulation.studies.screened_day import DAY
 
 pytestmark = pytest.mark.slow
@@ -53,7 +54,7 @@ def _rows_with_digests(monkeypatch):
     row = MeteredRun.row
 
     def with_digests(self, _point, result):
-        return replace(row(self, (), result), point=(result.digest, result.beside))
+        return replace(row(self, (), result), settings=(result.digest, result.beside))
 
     monkeypatch.setattr(MeteredRun, "row", with_digests)
 

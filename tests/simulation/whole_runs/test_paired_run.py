@@ -18,13 +18,13 @@ from chainsim.examples import tendermint
 from chainsim.results.storage import run_folder
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import record
-from chainsim.runs.follow_ups.baseline import WITH_BASELINE
 from chainsim.runs.paired_runs import paired_run
 from chainsim.runs.paired_runs.paired_run import run_paired, usable_cores
 from chainsim.simulation import scheduler
 from chainsim.support.exit_codes import Interrupted
 from chainsim.users_protocols.external import commands
 from tests.cases import sized
+from tests.points import WITH_BASELINE
 from tests.properties.sites import site_market
 from tests.simulation.faults.disturbances import DISTURBANCES
 from tests.simulation.runs import MALLORY

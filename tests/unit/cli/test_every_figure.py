@@ -12,10 +12,10 @@ from chainsim.api.results import Variation
 from chainsim.cli.write_and_run.ranking_table import ranking_view
 from chainsim.cli.write_and_run.variation_table import brief_tables, load_tables
 from chainsim.explore.sweep.effect import Goal, effect_of
-from chainsim.runs.follow_ups.baseline import WITH_BASELINE
 from chainsim.studies.stress.page.heat_map import HeatMap, figure_of
 from chainsim.studies.stress.ranking import Ranking
 from scenarios.tables.metrics import METRICS
+from tests.points import WITH_BASELINE
 from tests.unit.cli.stress_market import MARKET as STEPS
 from tests.unit.cli.stress_market import RATE
 

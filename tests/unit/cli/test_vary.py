@@ -21,8 +21,10 @@ from chainsim.studies.planning.setting_labels import headings, labels
 from chainsim.studies.planning.variation import RunRow, setting_combinations
 from chainsim.trace.recorder import Recorder
 from scenarios import loader
+from scenarios.syntax.overrides import setting_of
 from scenarios.tables.metrics import METRICS, WHOLE_RUN_RATES
 from tests.cases import sized
+from tests.points import point_of
 from tests.unit.cli.conftest import SMALL, Chainsim
 
 COLUMNS_WITH_A_LOAD = [
@@ -44,8 +46,8 @@ def _one_core(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_a_settings_grid_has_every_combination_of_the_given_values() -> None:
     assert setting_combinations([("a", ("1", "2")), ("b", ("x",))]) == [
-        ("a=1", "b=x"),
-        ("a=2", "b=x"),
+        point_of("a=1", "b=x"),
+        point_of("a=2", "b=x"),
     ]
 
 
@@ -90,17 +92,17 @@ def test_distinct_setting_values_get_distinct_labels() -> None:
     forks = '[{kind="byzantine",behaviour="twins",nodes=["v1","v2"]}, {kind="pause",node="v0"}]'
 
     def called(*values: str) -> list[str]:
-        return [label for (label,) in labels([(f"faults={value}",) for value in values])]
+        return [label for (label,) in labels([point_of(f"faults={value}") for value in values])]
 
     assert called("[]", crash, forks) == ["none", "crash v1", "twins v1 v2 + pause v0"]
     assert called(crash, later) == ["crash v1 1s", "crash v1 2s"]
     assert called("[0.1]", "[0.2]") == ["[0.1]", "[0.2]"]
-    assert labels([("network.loss=0", "seed=1")]) == [("0", "1")]
+    assert labels([point_of("network.loss=0", "seed=1")]) == [("0", "1")]
 
 
 def test_setting_heading_uses_the_full_path_only_if_ambiguous() -> None:
-    assert headings(("network.loss=0", "seed=1")) == ["loss", "seed"]
-    twice = ("validators[0].city=dubai", "validators[1].city=dubai")
+    assert headings(point_of("network.loss=0", "seed=1")) == ["loss", "seed"]
+    twice = point_of("validators[0].city=dubai", "validators[1].city=dubai")
     assert headings(twice) == ["validators[0].city", "validators[1].city"]
 
 
@@ -141,7 +143,7 @@ def test_vary_moves_columns_that_do_not_fit_to_a_further_table(
 def test_vary_table_shortens_labels_and_never_figures(width: int) -> None:
     row = measure(loader.load_text(SMALL), ())
     names = [f"a-long-name-{'x' * 40}-{n}-{'y' * 40}" for n in range(2)]
-    rows = [replace(row, point=(f"name={name}", "network.loss=0.05")) for name in names]
+    rows = [replace(row, settings=point_of(f"name={name}", "network.loss=0.05")) for name in names]
     console = Console(width=width, file=io.StringIO())
     for table in tables(rows, width):
         console.print(table)
@@ -236,7 +238,7 @@ at = "1500ms"
 def test_vary_reports_a_stall_regardless_of_expectations(expected: str, tmp_path: Path) -> None:
     from chainsim.studies.planning.charts import variation_chart  # needs Matplotlib
 
-    row = measure(loader.load_text(f'{SMALL}liveness = "{expected}"\n{DEAD}'), ("seed=5",))
+    row = measure(loader.load_text(f'{SMALL}liveness = "{expected}"\n{DEAD}'), point_of("seed=5"))
     assert row.verdict == "STALLS"
     assert not parse_limit("finality_p99 <= 1h").holds(row)
     (table,) = tables([row], 200)
@@ -351,7 +353,7 @@ def test_interrupted_search_prints_its_bounds_and_exits_with_130(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def until_the_third_value(scenario, point, load):
-        if point[0].partition("=")[2] not in ("1ms", "900ms"):
+        if point[0].value not in ("1ms", "900ms"):
             raise KeyboardInterrupt
         return measure(scenario, point, load)
 
@@ -368,7 +370,7 @@ def test_interrupted_search_prints_its_bounds_and_exits_with_130(
 
 @pytest.fixture(scope="module")
 def one_run() -> RunRow:
-    return measure(loader.load_text(SMALL), ("network.loss=0",))
+    return measure(loader.load_text(SMALL), point_of("network.loss=0"))
 
 
 @pytest.mark.slow
@@ -407,7 +409,7 @@ def test_table_chart_and_api_give_the_same_median(
     line = next(line for line in axes.lines if line.get_label() == METRICS[name].label)
     assert (list(line.get_ydata()), bool(axes.texts)) == ([median_ms / 1000], is_bound)
 
-    (medians,) = Variation(rows, {"network.loss=0": 0}).medians.rows()
+    (medians,) = Variation(rows, {setting_of("network.loss", "0"): 0}).medians.rows()
     assert (medians["network.loss"], medians["finality_p50_us"]) == (0, median_ms * 1000)
     assert medians["rising"] == name * is_bound
 
@@ -422,5 +424,5 @@ def test_up_and_down_agree_and_the_seeds_with_an_outage_are_counted(one_run: Run
         "0 s",
         "1 of 2",
     )
-    (medians,) = Variation(rows, {"network.loss=0": 0}).medians.rows()
+    (medians,) = Variation(rows, {setting_of("network.loss", "0"): 0}).medians.rows()
     assert (medians["uptime_ppm"], medians["seeds_with_outage"]) == (1_000_000, 1)

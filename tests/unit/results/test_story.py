@@ -16,7 +16,7 @@ from chainsim.results.figures.money.totals import MAX_PARTIES
 from chainsim.results.values.highlights import OperatorAbsence
 from chainsim.results.values.money.totals import Line, Settlements, Sum, Usage
 from chainsim.results.values.service.periods import Period
-from chainsim.runs.follow_ups.baseline import WITH_BASELINE
+from tests.points import WITH_BASELINE
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import brief, full, told
 from tests.unit.cli.stress_market import MARKET

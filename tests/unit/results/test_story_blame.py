@@ -10,9 +10,9 @@ from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
-from chainsim.runs.follow_ups.baseline import WITH_BASELINE
 from nodes.byzantine import BEHAVIOURS
 from scenarios.loader import load_text
+from tests.points import WITH_BASELINE
 from tests.simulation.stories.event_table import rows
 from tests.unit.cli.printed import full, told
 

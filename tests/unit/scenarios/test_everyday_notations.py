@@ -7,6 +7,7 @@ import pytest
 from chainsim.studies.stress.outages.planned import read_outage
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.plan.submissions import plan_of
+from tests.points import point_of
 from tests.unit.scenarios.brief_market import DAY, HOUR, market, text
 
 REAL_DAYS = 'calendar.day = "24h"'
@@ -95,7 +96,7 @@ def test_a_typed_fault_takes_a_clock_time_on_the_first_day():
 
 def test_varied_starts_of_an_outage_may_be_clock_times_or_dates():
     texts = "9:00", '"2:30 PM"', "2027-03-02"
-    starts = [read_outage((f"faults[0].at={start}",)).starts for start in texts]
+    starts = [read_outage(point_of(f"faults[0].at={start}")).starts for start in texts]
     assert starts == sorted(set(starts))
 
 

@@ -86,7 +86,7 @@ def _safe_ceiling(
         # A recent fault explains a backlog, so such a run is skipped unless it is ``above``.
         if not (trial.failure and row.is_growing and (trial is above or trial.past_faults)):
             continue
-        load = steady_load(trials.scenario(row.point), trials.path)
+        load = steady_load(trials.scenario(row.settings), trials.path)
         if load is None or not load.varied_per_hour:  # The setting isn't a rate.
             break
         # A bisection tried ``above`` only briefly. Measure its backlog again in a long load.

@@ -28,6 +28,7 @@ from chainsim.support.exit_codes import Refused
 from scenarios.loading.converting.load_options import MAX_IMPLIED_COUNT, too_long_problem
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
+from scenarios.syntax.overrides import setting_of
 from scenarios.tables.metrics import LOAD_PERCENTILES
 from scenarios.workload.steady import Steady
 
@@ -86,7 +87,7 @@ class Trials:
         has_size_limit: bool = False,
     ) -> None:
         """``path`` names the setting, such as "workload[0].rate". ``load`` returns the scenario for
-        a ``Point``, which is a tuple of overrides such as ``("workload[0].rate=400/s",)``.
+        a ``Point``, which has that setting with one of its values.
 
         With ``burst``, only the limit counts: loads keep their length, and the backlog may grow.
         With ``has_size_limit``, a run of over ``MAX_IMPLIED_COUNT`` requests raises ``Refused``.
@@ -103,11 +104,11 @@ class Trials:
         self._bottleneck_trial: Trial | None = None
 
     def point(self, value: str) -> Point:
-        """The override that gives the searched setting this value."""
-        return (f"{self.path}={value}",)
+        """The point at which the searched setting has this value."""
+        return (setting_of(self.path, value),)
 
     def scenario(self, point: Point) -> Scenario:
-        """The scenario that the search runs with these overrides."""
+        """The scenario that the search runs with these settings."""
         scenario = self._scenario_as_written(point)
         # A payment may wait for earlier payments, which would throttle the load. ``as_pure_load``
         # turns that off. A search over a fault, such as for the longest tolerable outage, needs the
@@ -284,7 +285,7 @@ class Trials:
             return
         if failed is self._bottleneck_trial:
             return
-        if tested := (yield partial(bottleneck_by_trial, self.scenario(failed.row.point), load)):
+        if tested := (yield partial(bottleneck_by_trial, self.scenario(failed.row.settings), load)):
             failed = replace(failed, row=replace(failed.row, bottleneck=tested))
         self._bottleneck_trial = self.latest[failed.value] = failed
 

@@ -38,7 +38,7 @@ def plot_latency(figure: Figure, rows: Sequence[RunRow]) -> None:
         lines.setdefault(point[:-1], []).append(runs)
     # Name each line after its other settings, as in "protocol qbft, loss 0.05".
     names = [""]
-    if others := rows[0].point[:-1]:
+    if others := rows[0].settings[:-1]:
         pairs = (zip(headings(others), values, strict=True) for values in labels(list(lines)))
         names = [escape_for_matplotlib(", ".join(map(" ".join, pair))) for pair in pairs]
     panels = figure.subplots(len(PANELS), 1, sharex=True)

@@ -16,7 +16,7 @@ from chainsim.results.values.measured import Measured
 from chainsim.studies.planning.medians import group_by_point, median_figure
 from chainsim.studies.planning.setting_labels import headings, labels
 from chainsim.studies.planning.variation import RunRow
-from scenarios.syntax.overrides import parse_setting, parse_value
+from scenarios.syntax.overrides import parse_value
 from scenarios.tables.metrics import METRICS, OVERNIGHT
 from scenarios.values.units import MINUTE_US
 
@@ -56,7 +56,7 @@ def plot_liquidity(figure: Figure, rows: Sequence[RunRow]) -> None:
 
 def _curves(rows: Sequence[RunRow]) -> tuple[str, Curves]:
     """The label of the horizontal axis, and the curves along it."""
-    paths = [parse_setting(setting).path for setting in rows[0].point]
+    paths = [setting.path for setting in rows[0].settings]
     # The first varied setting that has an entry in ``AXES`` becomes the horizontal axis.
     index, (label, percent) = next(
         (index, axis)

@@ -22,7 +22,6 @@ from chainsim.studies.planning.medians import (
 )
 from chainsim.studies.planning.setting_labels import labels
 from chainsim.studies.planning.variation import RunRow
-from scenarios.syntax.overrides import parse_setting
 from scenarios.tables.metrics import METRICS
 
 SIZE: Final = (8, 6)
@@ -68,7 +67,7 @@ def _plot_load(figure: Figure, rows: Sequence[RunRow]) -> None:
         axes.grid(alpha=0.3)
         axes.legend()
     panels[-1].set_xlabel(
-        escape_for_matplotlib(", ".join(parse_setting(setting).path for setting in rows[0].point))
+        escape_for_matplotlib(", ".join(setting.path for setting in rows[0].settings))
     )
 
 

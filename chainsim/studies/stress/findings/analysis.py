@@ -22,7 +22,7 @@ from msgspec.structs import replace
 from chainsim.results.figures.harm.queued import mean_queued
 from chainsim.results.values.money.obligations import FAILURES
 from chainsim.results.values.money.setbacks import Setback
-from chainsim.studies.planning.variation import Point, RunRow
+from chainsim.studies.planning.variation import Point, RunRow, texts_of
 from chainsim.studies.stress.findings.labels import labels_by_point
 from chainsim.studies.stress.findings.remedies import (
     HALT_US,
@@ -59,7 +59,6 @@ from scenarios.market.committee import keyless_committee
 from scenarios.market.node_groups import group_selectors
 from scenarios.places.sites import stated_standbys
 from scenarios.schema import Scenario
-from scenarios.syntax.overrides import parse_setting
 from scenarios.values.units import MINUTE_US
 
 
@@ -71,7 +70,7 @@ class Analysis:
     ) -> None:
         """``is_strict`` says whether every expectation counts, and not just the limits on money."""
         self.scenarios: Final = scenarios
-        self.scenario: Final = scenarios[ranking.rows[0].point]
+        self.scenario: Final = scenarios[ranking.rows[0].settings]
         self.ranking: Final = ranking.with_names({seat.id for seat in seats(self.scenario)})
         self._entry_nodes: Final = {(node,) for node in used_entry_nodes(self.scenario)}
         self._cases: Final = labels_by_point(self.ranking)
@@ -129,9 +128,9 @@ class Analysis:
     def outage(self, row: RunRow, asset: str) -> Outage:
         """Describe a run by its target, its start and its harm in one asset."""
         start = self._start(row)
-        when = self._cases[row.point].start
+        when = self._cases[row.settings].start
         if start:
-            when = self.clock(row.point).time(self.start_us(row))
+            when = self.clock(row.settings).time(self.start_us(row))
             if self._scope.days > 1:
                 when = f"{start:%a} {start.day} {start:%b} {when}"
         if self._scope.samples > 1:
@@ -165,8 +164,8 @@ class Analysis:
 
     def _varied_fault(self, row: RunRow) -> Fault | None:
         """The first fault that the test varies, or else the scenario's first."""
-        faults = self.scenarios[row.point].faults
-        tables = {parse_setting(setting).field.partition(".")[0] for setting in row.point}
+        faults = self.scenarios[row.settings].faults
+        tables = {setting.field.partition(".")[0] for setting in row.settings}
         varied = [fault for index, fault in enumerate(faults) if f"faults[{index}]" in tables]
         return next(iter(varied or faults), None)
 
@@ -175,11 +174,11 @@ class Analysis:
         fault = self._varied_fault(row)
         if fault is None or fault.when is not None:
             return None
-        return self.clock(row.point).moment(fault.at or 0)
+        return self.clock(row.settings).moment(fault.at or 0)
 
     def target(self, row: RunRow) -> str:
         """The name of a run's target: from the varied settings, or else from its fault."""
-        case = self._cases[row.point]
+        case = self._cases[row.settings]
         if name := case.name if self._names_remedy else case.target:
             return name
         fault = self._varied_fault(row)
@@ -189,7 +188,7 @@ class Analysis:
 
     def _sample_label(self, row: RunRow) -> str:
         seed = f"seed {row.seed}" if self._has_seeds else ""
-        return ", ".join(filter(None, (self._cases[row.point].day, seed)))
+        return ", ".join(filter(None, (self._cases[row.settings].day, seed)))
 
     def _scope_of(self, rows: Sequence[RunRow]) -> Scope:
         """Count the targets, starts, days and samples that these runs cover."""
@@ -219,7 +218,7 @@ class Analysis:
             length_us=lengths_us.pop() if is_uniform else None,
             moves_outage=all(targets) or bool(ranking.outage(rows[0]).starts),
             hours=str(hours) if hours else None,
-            has_real_days=self.clock(rows[0].point).is_real,
+            has_real_days=self.clock(rows[0].settings).is_real,
             pairs=pairs,
             has_software=has_software,
             hits_standbys=has_standbys and any(outage.sites for outage in ranking.outages.values()),
@@ -280,7 +279,7 @@ class Analysis:
     def _hold_up(self, row: RunRow, institution: RunRow | None, asset: str) -> LargestHoldUp:
         """Describe the largest hold-up, ``row``. ``institution`` is the run with the largest one
         that a single institution causes, and is mentioned too if ``row`` is of another kind."""
-        scenario = self.scenarios[row.point]
+        scenario = self.scenarios[row.settings]
         fault = self._varied_fault(row)
         hit = set(fault.selectors()) if fault and fault.OUTAGE else set()
         validators = seats(scenario)
@@ -316,7 +315,7 @@ class Analysis:
         return tuple(target for target in dict.fromkeys(targets) if target != self.target(row))
 
     def _is_at_auction(self, row: RunRow) -> bool:
-        times = auction_times(self.scenarios[row.point])
+        times = auction_times(self.scenarios[row.settings])
         return any(self._overlaps(row, *time) for time in times)
 
     def _overlaps(self, row: RunRow, from_us: int, until_us: int) -> bool:
@@ -331,7 +330,7 @@ class Analysis:
         overrun = row.money.overrun(asset)
         assert overrun is not None
         late_us = round_to_minutes(overrun.late_us) * MINUTE_US
-        finish = self.clock(row.point).moment(overrun.close_us + late_us)
+        finish = self.clock(row.settings).moment(overrun.close_us + late_us)
         if finish is None:  # a compressed day has no clock times
             return None
         return LateFinish(
@@ -349,7 +348,7 @@ class Analysis:
         return Limit(
             figure=case.figure,
             wanted=case.verdict.shown.wanted,
-            settings=case.settings,
+            settings=texts_of(case.settings),
             verdict=verdict,
             outage=self.outage(case.row, case.asset),
             value=case.row.value(case.figure, case.asset),
@@ -360,7 +359,7 @@ class Analysis:
         asset = self.ranking.assets[0]
         for setting, rows in zip(compare_settings(self.ranking), self._settings, strict=False):
             quoted_runs = quoted(self.ranking, rows, asset)
-            markets = self.scenarios[self.rows[0].point], self.scenarios[rows[0].point]
+            markets = self.scenarios[self.rows[0].settings], self.scenarios[rows[0].settings]
             is_favoured = favours_redundancy(setting.judgement, *markets)
             yield Remedy(
                 setting=replace(setting, favours_redundancy=is_favoured),

@@ -1,13 +1,14 @@
 """Labels the runs of a stress test for tables and sentences, and arranges them by target and start.
 
-A run's ``Point`` is its tuple of ``PATH=VALUE`` settings; all runs have the same paths in the same
-order. A setting may choose the outage's *target* (``faults[0].node=city:lahore``, labelled
-"Lahore"), its *start*, or the day that is tested. Any other is a *remedy*, such as longer opening
-hours. The ``Ranking`` holds all runs, the most harmful first.
+A run's ``Point`` is its tuple of settings; all runs have the same paths in the same order. A
+setting may choose the outage's *target* (``faults[0].node=city:lahore``, labelled "Lahore"), its
+*start*, or the day that is tested. Any other is a *remedy*, such as longer opening hours.
+The ``Ranking`` holds all runs, the most harmful first.
 """
 
 import re
 from collections.abc import Sequence
+from datetime import datetime
 from typing import Final, NamedTuple
 
 from chainsim.report.wording.names import city_name
@@ -15,12 +16,11 @@ from chainsim.report.wording.variants.setting_values import distinct_value_phras
 from chainsim.report.wording.variants.settings import Settings, noun
 from chainsim.studies.planning import setting_labels
 from chainsim.studies.planning.variation import Point, RunRow
-from chainsim.studies.stress.outages.planned import DAY_PATH
-from chainsim.studies.stress.outages.ranges import START_PATH, TARGET_PATH
+from chainsim.studies.stress.outages.ranges import chosen_by
 from chainsim.studies.stress.ranking import Ranking
 from scenarios.market.node_groups import ALL_VALIDATORS
-from scenarios.syntax.overrides import parse_setting, parse_value
-from scenarios.values.units import parse_duration, parse_start
+from scenarios.syntax.overrides import Setting, parse_value
+from scenarios.values.units import parse_start
 
 DATED: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2} ")
 """Matches the label of a start that begins with a date."""
@@ -29,7 +29,7 @@ DATED: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2} ")
 def labels(ranking: Ranking) -> dict[Point, tuple[str, ...]]:
     """Map each point to a readable label for each of its settings. Different values of a setting
     get different labels."""
-    points = list(dict.fromkeys(row.point for row in ranking.rows))
+    points = list(dict.fromkeys(row.settings for row in ranking.rows))
     columns = []
     for column in zip(*points, strict=True):
         settings = list(dict.fromkeys(column))
@@ -38,10 +38,10 @@ def labels(ranking: Ranking) -> dict[Point, tuple[str, ...]]:
     return {point: tuple(column[place] for column in columns) for place, point in enumerate(points)}
 
 
-def _labels_of(ranking: Ranking, settings: Sequence[str]) -> list[str]:
+def _labels_of(ranking: Ranking, settings: Sequence[Setting]) -> list[str]:
     """The labels of the different values of one setting."""
-    path = parse_setting(settings[0]).path
-    texts = [parse_setting(setting).value for setting in settings]
+    path = settings[0].path
+    texts = [setting.value for setting in settings]
     if path == "faults":
         return [label for (label,) in setting_labels.labels([(setting,) for setting in settings])]
     if not is_outage_setting(path):
@@ -53,7 +53,7 @@ def _labels_of(ranking: Ranking, settings: Sequence[str]) -> list[str]:
 def _outage_label(ranking: Ranking, path: str, text: str) -> str:
     """The label of a target or a start, whose value is ``text``."""
     value = parse_value(text)
-    if TARGET_PATH.fullmatch(path):
+    if chosen_by(path) == "target":
         selectors = value if isinstance(value, list) else [value]
         return " + ".join(_target_label(ranking, str(selector)) for selector in selectors)
     if not parse_start(value):
@@ -72,7 +72,7 @@ def _target_label(ranking: Ranking, selector: str) -> str:
 
 def other_settings(ranking: Ranking) -> dict[int, str]:
     """Name the varied settings other than target and start; the keys are positions in a point."""
-    paths = [parse_setting(setting).path for setting in ranking.rows[0].point]
+    paths = [setting.path for setting in ranking.rows[0].settings]
 
     def name(path: str) -> str:
         # A setting is normally named after the scenario's entry that it changes. That would mislead
@@ -85,16 +85,12 @@ def other_settings(ranking: Ranking) -> dict[int, str]:
 
 def start_index(point: Point) -> int | None:
     """The position of the first setting that is a fault's start; None if there is none."""
-    return next(
-        (n for n, setting in enumerate(point) if START_PATH.fullmatch(parse_setting(setting).path)),
-        None,
-    )
+    return next((n for n, setting in enumerate(point) if chosen_by(setting.path) == "start"), None)
 
 
-def is_outage_setting(setting: str) -> bool:
+def is_outage_setting(path: str) -> bool:
     """Whether a setting is the target or the start of a fault."""
-    path = parse_setting(setting).path
-    return bool(TARGET_PATH.fullmatch(path) or START_PATH.fullmatch(path))
+    return chosen_by(path) in ("target", "start")
 
 
 class CaseLabels(NamedTuple):
@@ -116,12 +112,12 @@ class CaseLabels(NamedTuple):
 
 def labels_by_point(ranking: Ranking) -> dict[Point, CaseLabels]:
     """The labels of each combination, in the order of the user's values."""
-    first, others = ranking.rows[0].point, other_settings(ranking)
+    first, others = ranking.rows[0].settings, other_settings(ranking)
     index = start_index(first)
     # A single further setting is named by a bare noun, and several by their full names.
-    nouns = others if len(others) > 1 else {n: noun(parse_setting(first[n]).path) for n in others}
+    nouns = others if len(others) > 1 else {n: noun(first[n].path) for n in others}
 
-    days = [place for place in others if DAY_PATH.fullmatch(parse_setting(first[place]).path)]
+    days = [place for place in others if chosen_by(first[place].path) == "day"]
     remedies = {place: name for place, name in others.items() if place not in days}
 
     def case(values: Sequence[str]) -> CaseLabels:
@@ -153,20 +149,12 @@ class Axes:
     def __init__(self, ranking: Ranking, asset: str) -> None:
         self.targets: Final[dict[str, dict[str, RunRow]]] = {}
         """Target -> start -> the run with the worst seed. The most harmful come first."""
-        index, times = start_index(ranking.rows[0].point), dict[str, tuple[str, int]]()
+        times: dict[str, tuple[bool, datetime | int]] = {}
         labelled = labels_by_point(ranking)
         for row in ranking.worst_seeds(asset):
-            case = labelled[row.point]
+            case = labelled[row.settings]
             self.targets.setdefault(case.name, {}).setdefault(case.start, row)
-            times[case.start] = _start_sort_key(
-                "" if index is None else parse_setting(row.point[index]).value
-            )
+            start = next(iter(ranking.outage(row).starts), 0)
+            times[case.start] = isinstance(start, datetime), start
         self.starts: Final = sorted(times, key=times.__getitem__)
-        """All starts, in order of time."""
-
-
-def _start_sort_key(text: str) -> tuple[str, int]:
-    """A key that sorts starts by time; durations come before dates."""
-    if moment := parse_start(value := parse_value(text)):
-        return moment.isoformat(), 0
-    return "", parse_duration(value) if text else 0
+        """All starts, in order of time; durations come before dates."""

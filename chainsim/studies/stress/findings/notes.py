@@ -63,7 +63,7 @@ def notes(ranking: Ranking) -> Iterator[Note]:
             "good",
             f"The order ignores the scenario's expectations, which {runs} missed{example}.",
         )
-    if (seeds := len({row.seed for row in rows if row.point == ranking.rows[0].point})) > 1:
+    if (seeds := len({row.seed for row in rows if row.settings == ranking.rows[0].settings})) > 1:
         yield Note("good", f"Each row is the worst of {seeds} seeds.")
     impacts = [impact for row in rows for impact in row.money.impacts if ranking.is_money]
     if any(impact.is_unsettled for impact in impacts):
@@ -181,7 +181,7 @@ def _screening_notes(ranking: Ranking) -> Iterator[Note]:
     }
     # For each confirmed run: its label, and the errors of its estimate (empty if it was exact).
     confirmed = [
-        (names[row.point], "; ".join(_describe_estimate_errors(row.estimate, row.money)))
+        (names[row.settings], "; ".join(_describe_estimate_errors(row.estimate, row.money)))
         for row in rows
         if row.estimate is not None
     ]

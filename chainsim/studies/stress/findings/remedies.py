@@ -9,7 +9,7 @@ The verdict rests on total harm, which includes what fails even without an outag
 harm that an outage adds would favour a market in which so much fails anyway that little is left to
 lose. The two parts are also judged separately, but only to explain where a difference comes from.
 
-A ``Point`` is the tuple of ``PATH=VALUE`` overrides that defines a run or a setting. A *screened*
+A ``Point`` is the tuple of overrides that defines a run or a setting. A *screened*
 run is a quick estimate, made without simulating consensus.
 """
 
@@ -23,7 +23,7 @@ from chainsim.report.wording.variants.settings import Value
 from chainsim.results.judging import remedy
 from chainsim.results.judging.remedy import Harm, Judgement
 from chainsim.results.values.money.totals import TotalHarm
-from chainsim.studies.planning.variation import Point, RunRow
+from chainsim.studies.planning.variation import Point, RunRow, texts_of
 from chainsim.studies.stress.findings.labels import CaseLabels, labels_by_point
 from chainsim.studies.stress.findings.labels import labels as value_labels
 from chainsim.studies.stress.outages.planned import PlannedOutage
@@ -33,7 +33,7 @@ from chainsim.support.text.prose import join_with_and
 from scenarios.derived_facts import seats
 from scenarios.places.sites import stated_standbys
 from scenarios.schema import Scenario
-from scenarios.syntax.overrides import parse_setting, parse_value
+from scenarios.syntax.overrides import parse_value
 
 HALT_US: Final = 60_000_000
 """The shortest stop of the network that counts as a halt. Replacing a leader takes seconds."""
@@ -52,7 +52,7 @@ class Rise(msgspec.Struct, frozen=True):
 class Setting(msgspec.Struct, frozen=True, kw_only=True):
     """The harm under one value of the varied settings."""
 
-    overrides: Point
+    overrides: tuple[str, ...]
     name: str
     """The setting in words, such as ``the calendar extension to 3 h``."""
     value: str
@@ -113,7 +113,7 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
     settings: list[Setting] = []
     for index, (overrides, setting_runs) in enumerate(runs.items()):
         rows = list(setting_runs.values())
-        halting = (labels[row.point].target for row in rows if row.halt_us >= HALT_US)
+        halting = (labels[row.settings].target for row in rows if row.halt_us >= HALT_US)
         mean = remedy.average([harms[index].total for _, harms in outages])
         added = _added_harm(mean, remedy.average([harms[index].baseline for _, harms in outages]))
         change = _change_text(ranking, ranking.rows[0], rows[0])
@@ -121,9 +121,9 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
         if settings and remedy.has_credit(mean) and not remedy.has_credit(settings[0].mean):
             change = _change_text(ranking, ranking.rows[0], rows[0], " (no credit)")
         setting = Setting(
-            overrides=overrides,
-            name=labels[rows[0].point].remedy,
-            value=labels[rows[0].point].remedy_value,
+            overrides=texts_of(overrides),
+            name=labels[rows[0].settings].remedy,
+            value=labels[rows[0].settings].remedy_value,
             change=change,
             largest_rise=_largest_rise(outages, index, labels),
             outages=len(outages),
@@ -163,22 +163,18 @@ def favours_redundancy(judgement: Judgement | None, first: Scenario, other: Scen
 def _change_text(ranking: Ranking, first: RunRow, other: RunRow, remark: str = "") -> str:
     """Describe the change from the setting of the run ``first`` to that of ``other``. ``remark`` is
     appended to the old value, unless several values differ."""
-    changed = set(ranking.outage(other).remedy) - set(first.point)
+    changed = set(ranking.outage(other).remedy) - set(first.settings)
     if len(changed) > 1:
         remark = ""
     values = value_labels(ranking)
     phrases = []
-    for index, setting in enumerate(other.point):
+    for index, setting in enumerate(other.settings):
         if setting in changed:
-            old = Value(_parsed_value(first.point[index]), values[first.point][index] + remark)
-            new = Value(_parsed_value(setting), values[other.point][index])
-            phrases.append(ranking.settings.change(parse_setting(setting).path, old, new))
+            old_text = values[first.settings][index] + remark
+            old = Value(parse_value(first.settings[index].value), old_text)
+            new = Value(parse_value(setting.value), values[other.settings][index])
+            phrases.append(ranking.settings.change(setting.path, old, new))
     return join_with_and(phrases)
-
-
-def _parsed_value(setting: str) -> object:
-    """The parsed value of a ``PATH=VALUE``."""
-    return parse_value(parse_setting(setting).value)
 
 
 def _largest_rise(
@@ -230,7 +226,7 @@ def _comparable_outages(settings: Sequence[_Runs]) -> Iterator[_Compared]:
                 _, baseline = _harms(own_samples[outage.day, seed], is_estimate=is_estimate)
                 harms.append(_Harms(baseline, baseline))
         if len(harms) == len(settings):
-            yield rows[0].point, harms
+            yield rows[0].settings, harms
 
 
 def _harms(row: RunRow, *, is_estimate: bool) -> _Harms:

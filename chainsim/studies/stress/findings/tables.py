@@ -22,7 +22,6 @@ from chainsim.studies.stress.ranking import BY_MONEY, DELAY, HELD_UP, Ranking
 from chainsim.studies.stress.selection import by_sample
 from chainsim.support.text.names import fit_names
 from chainsim.support.text.quantities import plural
-from scenarios.syntax.overrides import parse_setting
 from scenarios.tables.metrics import ESCAPED, METRICS, OVERNIGHT, URGENT_FIGURES
 
 SHOWN: Final = 10
@@ -135,16 +134,16 @@ class StressTables:
         labelled = labels_by_point(self._ranking)
         groups: dict[str, list[RunRow]] = {case.alternative: [] for case in labelled.values()}
         for row in self._rows:
-            groups[labelled[row.point].alternative].append(row)
+            groups[labelled[row.settings].alternative].append(row)
         rows = [runs[0] for runs in groups.values()]
-        first = labelled[rows[0].point]
+        first = labelled[rows[0].settings]
         if len(groups) < 2 or not (first.target or first.start):
             return None
         columns: list[Column] = [
-            (name, *(self._labels[row.point][place] for row in rows))
+            (name, *(self._labels[row.settings][place] for row in rows))
             for place, name in other_settings(self._ranking).items()
         ]
-        worst = [labelled[row.point] if self._may_harm(row) else None for row in rows]
+        worst = [labelled[row.settings] if self._may_harm(row) else None for row in rows]
         if first.target:
             columns.append(("target", *(case.target if case else "-" for case in worst)))
         if first.start:
@@ -225,11 +224,11 @@ class StressTables:
         return f"{zero}; the worst by the other figures{self._unit}"
 
     def _setting_columns(self, rows: Sequence[RunRow]) -> list[Column]:
-        paths = [parse_setting(setting).path for setting in rows[0].point]
+        paths = [setting.path for setting in rows[0].settings]
         heads = list(map(noun, paths))
         if len(set(heads)) < len(heads):
             heads = list(map(self._ranking.settings.name, paths))
-        return list(zip(heads, *(self._labels[row.point] for row in rows), strict=True))
+        return list(zip(heads, *(self._labels[row.settings] for row in rows), strict=True))
 
     def _figures(self, rows: Sequence[RunRow], names: Sequence[str]) -> list[Column]:
         columns: list[Column] = []

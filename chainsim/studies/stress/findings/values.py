@@ -23,7 +23,6 @@ from chainsim.results.figures.harm.queued import Queued
 from chainsim.results.judging.remedy import Harm
 from chainsim.results.values.money.setbacks import Setback
 from chainsim.results.values.money.totals import HoldUp
-from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.findings.remedies import Setting
 
 LimitVerdict = Literal["no breach found", "unconfirmed", "breached"]
@@ -38,8 +37,8 @@ class Outage(msgspec.Struct, frozen=True, kw_only=True):
     start: datetime | None
     when: str
     """The start in words. It includes the date and the sample if the test has several."""
-    point: Point
-    """The overrides of the scenario that produce this run."""
+    point: tuple[str, ...]
+    """The settings that produce this run, each as ``PATH=VALUE``."""
     seed: int
     is_confirmed: bool
     value: int | None
@@ -161,7 +160,7 @@ class Limit(msgspec.Struct, frozen=True, kw_only=True):
     figure: str
     wanted: str
     """The bound, such as ``<= 1 million PLN``."""
-    settings: Point
+    settings: tuple[str, ...]
     """The varied settings under which it was judged; empty if nothing is varied."""
     verdict: LimitVerdict
     """``unconfirmed``: an estimate breaches the limit, and no full run has checked that."""

@@ -20,7 +20,6 @@ from msgspec.structs import replace
 
 from chainsim.results.figures.harm.held_up import BRIEF_US
 from chainsim.results.values.window import has_real_days
-from chainsim.runs.follow_ups.baseline import WITH_BASELINE
 from chainsim.studies.planning.variation import MAX_GRID, Point, setting_combinations
 from chainsim.studies.stress.outages.key_times import (
     auction_times,
@@ -29,8 +28,8 @@ from chainsim.studies.stress.outages.key_times import (
     times_between_closes,
     with_covering_starts,
 )
-from chainsim.studies.stress.outages.planned import DAY_PATH, PlannedOutage, Target
-from chainsim.studies.stress.outages.ranges import EVERY, expand_starts_us, open_periods
+from chainsim.studies.stress.outages.planned import PlannedOutage, Target
+from chainsim.studies.stress.outages.ranges import EVERY, chosen_by, expand_starts_us, open_periods
 from chainsim.studies.stress.outages.targets import (
     MAX_PAIRED_INSTITUTIONS,
     asks_for_pairs,
@@ -39,18 +38,23 @@ from chainsim.studies.stress.outages.targets import (
     sole_leaders,
     target_selectors,
 )
-from chainsim.studies.stress.outages.variants import WITHOUT_FAULTS, Varied, business_of
+from chainsim.studies.stress.outages.variants import (
+    WITH_BASELINE,
+    WITHOUT_FAULTS,
+    Varied,
+    business_of,
+)
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.moments import clock_of
 from chainsim.support.text.quantities import long_duration
 from scenarios.market.genesis import has_assets
 from scenarios.places.cities import stated_cities
 from scenarios.schema import Scenario
-from scenarios.syntax.overrides import quote_override
+from scenarios.syntax.overrides import Setting, quote_override, setting_of
 from scenarios.values.units import MINUTE_US, UnitError, show_duration
 
 Load = Callable[[Point], Scenario]
-"""Loads the user's scenario with overrides. A ``Point`` is a tuple of ``PATH=VALUE`` texts."""
+"""Loads the user's scenario with the further settings of a ``Point``."""
 
 RECOVERY_US: Final = 30 * MINUTE_US
 """The time for which a run must go on after an outage. A payment that still waits at the end of a
@@ -70,7 +74,7 @@ TOO_MANY_OUTAGES: Final = (
     f"this test would have more outages than the limit of {MAX_GRID:,}; raise --every, or choose "
     "fewer --targets"
 )
-_WITHOUT_SOMETIMES: Final = "expect.sometimes=[]"
+_WITHOUT_SOMETIMES: Final = setting_of("expect.sometimes", "[]")
 
 
 def latest_start_us(duration_us: int, length_us: int) -> int:
@@ -94,7 +98,7 @@ class OutageGrid:
         """
         self.length_us: Final = length_us
         self.overrides: Point = (
-            f'faults=[{{kind="crash",for="{show_duration(length_us)}"}}]',
+            setting_of("faults", f'[{{kind="crash",for="{show_duration(length_us)}"}}]'),
             _WITHOUT_SOMETIMES,
             WITH_BASELINE,
         )
@@ -110,7 +114,7 @@ class OutageGrid:
         # day's largest payment the peak, and screening doesn't model them. A varied value wins.
         is_stated = all(case.calendar.held_up_after is not None for case in scenarios.values())
         if length_us > BRIEF_US and not is_stated:
-            self.overrides += (f"calendar.held_up_after={show_duration(BRIEF_US)}",)
+            self.overrides += (setting_of("calendar.held_up_after", show_duration(BRIEF_US)),)
 
         days: dict[Point, list[Scenario]] = {}
         for case, scenario in scenarios.items():
@@ -231,7 +235,7 @@ class OutageGrid:
         # The cases differ in duration, which one override would undo, or they are long enough.
         if len(durations_us) > 1 or min(durations_us) >= needed_us:
             return scenarios
-        override = f"duration={show_duration(needed_us)}"
+        override = setting_of("duration", show_duration(needed_us))
         with suppress(Refused):
             longer = {case: _load_case(load, case, override) for case in scenarios}
             if all(business_of(longer[case]) == business_of(scenarios[case]) for case in scenarios):
@@ -294,16 +298,16 @@ class OutageGrid:
 def _cases(varied: Varied) -> Iterator[PlannedOutage]:
     """Yield each case, as a ``PlannedOutage`` that has no target or start yet.
 
-    The settings that choose the day (``DAY_PATH``) go together: the first date with the first log
-    of payments, the second date with the second log. All other settings are combined in every way.
-    So two dates, two logs and ``validators=4,5`` make two days and two remedies, or four cases.
+    The settings that choose the day go together: the first date with the first log of payments, the
+    second date with the second log. All other settings are combined in every way. So two dates, two
+    logs and ``validators=4,5`` make two days and two remedies, or four cases.
     """
-    day_settings = [(path, values) for path, values in varied if DAY_PATH.fullmatch(path)]
+    day_settings = [(path, values) for path, values in varied if chosen_by(path) == "day"]
     remedies = [setting for setting in varied if setting not in day_settings]
     if len({len(values) for _, values in day_settings}) > 1:
         paths = " and ".join(path for path, _ in day_settings)
         raise Refused(f"--vary: {paths} choose the day together; give each one value for each day")
-    columns = [[f"{path}={value}" for value in values] for path, values in day_settings]
+    columns = [[setting_of(path, value) for value in values] for path, values in day_settings]
     # If no setting chooses the day, there is a single day, which needs no overrides: ``()``.
     for remedy, day in product(
         setting_combinations(remedies), list(zip(*columns, strict=True)) or [()]
@@ -311,7 +315,7 @@ def _cases(varied: Varied) -> Iterator[PlannedOutage]:
         yield PlannedOutage(remedy=remedy, day=day)
 
 
-def _load_case(load: Load, case: PlannedOutage, *overrides: str) -> Scenario:
+def _load_case(load: Load, case: PlannedOutage, *overrides: Setting) -> Scenario:
     try:
         scenario = load((*overrides, *case.settings, *WITHOUT_FAULTS))
     except Refused as error:

@@ -1,12 +1,11 @@
-"""One outage of a stress test as a value, and its conversion to and from a scenario's overrides.
+"""One outage of a stress test as a value, and the settings of a scenario that produce it.
 
-A ``Point`` is a tuple of ``PATH=VALUE`` overrides, such as ``faults[0].node=city:nairobi``. Each
-override sets one of four things: the *target* that goes down, the outage's *start*, the *day* whose
-business is tested, or a *remedy*. Any other setting counts as a remedy, because users vary it to
-see whether it reduces the harm. A *selector* names a node, or all nodes of a city or an owner.
+A ``Point`` is a tuple of settings, such as ``faults[0].node=city:nairobi``. Each setting chooses
+one of four things: the *target* that goes down, the outage's *start*, the *day* whose business is
+tested, or a *remedy*. Any other setting counts as a remedy, because users vary it to see whether it
+reduces the harm. A *selector* names a node, or all nodes of a city or an owner.
 """
 
-import re
 from datetime import datetime
 from functools import lru_cache
 from typing import Final
@@ -14,14 +13,12 @@ from typing import Final
 import msgspec
 
 from chainsim.studies.planning.variation import MAX_GRID, Point
-from chainsim.studies.stress.outages.ranges import START_PATH, TARGET_PATH, as_override_value
+from chainsim.studies.stress.outages.ranges import as_override_value, chosen_by
 from scenarios.market.node_groups import ALL_VALIDATORS, OWNER
-from scenarios.syntax.overrides import parse_setting, parse_value
+from scenarios.syntax.overrides import parse_value, setting_of
 from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.values.units import parse_duration, parse_start
 
-DAY_PATH: Final = re.compile(r"seed|duration|calendar\.start|workload\[[0-9]+\]\.rows(\.file)?")
-"""Matches the paths of the overrides that choose the day, that is, another sample of business."""
 CITY: Final = "city:"
 
 Target = tuple[str, ...]
@@ -30,7 +27,7 @@ Target = tuple[str, ...]
 
 class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
     """The target, start and settings of one outage in a stress test. If it was read from the
-    overrides of ``run --vary``, the fields that the user didn't vary are empty."""
+    settings of ``run --vary``, the fields that the user didn't vary are empty."""
 
     target: Target = ()
     starts: tuple[datetime | int, ...] = ()
@@ -60,45 +57,40 @@ class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def sites(self) -> Point:
-        """The override that takes the target's standby sites down too, or none. A failure of an
+        """The setting that takes the target's standby sites down too, or none. A failure of an
         owner or of the software hits the standby sites as well, whereas a city's does not."""
         if self.is_software or any(selector.startswith(OWNER) for selector in self.target):
-            return ("faults[0].sites=both",)
+            return (setting_of("faults[0].sites", "both"),)
         return ()
 
     @property
     def settings(self) -> Point:
-        """The overrides that define the market, without the outage's target and start."""
+        """The settings that define the market, without the outage's target and start."""
         return self.remedy + self.day
 
     def point(self) -> Point:
-        """Return this outage as overrides for ``chainsim stress``, which varies a single fault."""
+        """Return this outage as settings for ``chainsim stress``, which varies a single fault."""
         (start,) = self.starts
         assert isinstance(start, datetime), "a stress test has real days"
-        target = f"faults[0].node={as_override_value(self.target[0])}"
+        target = setting_of("faults[0].node", as_override_value(self.target[0]))
         if len(self.target) > 1:
-            target = f"faults[0].nodes={to_inline_toml(list(self.target))}"
-        return target, f"faults[0].at={start.isoformat()}", *self.settings
+            target = setting_of("faults[0].nodes", to_inline_toml(list(self.target)))
+        return target, setting_of("faults[0].at", start.isoformat()), *self.settings
 
 
 @lru_cache(MAX_GRID)
 def read_outage(point: Point) -> PlannedOutage:
-    """Sort the overrides of one run of ``run --vary`` into target, start, day and remedy."""
+    """Sort the settings of one run of ``run --vary`` into target, start, day and remedy.
+    ``chainsim stress`` has no need of this, since it plans its outages as values."""
     target: list[str] = []
     starts: list[datetime | int] = []
-    day: list[str] = []
-    remedy: list[str] = []
-    for setting in map(parse_setting, point):
-        if TARGET_PATH.fullmatch(setting.path):
+    for setting in point:
+        if chosen_by(setting.path) == "target":
             value = parse_value(setting.value)
             target += map(str, value) if isinstance(value, list) else [str(value)]
-        elif START_PATH.fullmatch(setting.path):
+        elif chosen_by(setting.path) == "start":
             value = parse_value(setting.value)
             starts.append(parse_start(value) or parse_duration(value))
-        elif DAY_PATH.fullmatch(setting.path):
-            day.append(setting.text)
-        else:
-            remedy.append(setting.text)
-    return PlannedOutage(
-        target=tuple(target), starts=tuple(starts), day=tuple(day), remedy=tuple(remedy)
-    )
+    day = tuple(setting for setting in point if chosen_by(setting.path) == "day")
+    remedy = tuple(setting for setting in point if chosen_by(setting.path) == "remedy")
+    return PlannedOutage(target=tuple(target), starts=tuple(starts), day=day, remedy=remedy)

@@ -17,7 +17,8 @@ A fault names its nodes by *selectors*: an id, or a group such as ``city:NAME``.
 
 import re
 from collections.abc import Callable, Iterator, Sequence
-from typing import Final
+from functools import cache
+from typing import Final, Literal
 
 from chainsim.studies.planning.variation import require_small_grid
 from chainsim.support.exit_codes import Refused
@@ -32,15 +33,28 @@ from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.plan.owners import owners
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
-from scenarios.syntax.overrides import parse_value
+from scenarios.syntax.overrides import parse_path, parse_value
 from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.values.client_ids import client_id
 from scenarios.values.units import UnitError, parse_duration, show_duration
 
 EVERY: Final = "every:"
-TARGET_PATH: Final = re.compile(r"faults\[[0-9]+\]\.nodes?")
-START_PATH: Final = re.compile(r"faults\[[0-9]+\]\.at")
 _PERIOD: Final = re.compile(r"(.+?)\.\.(.+)/(.+)")
+
+
+@cache
+def chosen_by(path: str) -> Literal["target", "start", "day", "remedy"]:
+    """What a varied setting chooses. The day is the sample of business that is tested."""
+    match parse_path(path):
+        case "faults", int(), "node" | "nodes":
+            return "target"
+        case "faults", int(), "at":
+            return "start"
+        case ("workload", int(), "rows") | ("workload", int(), "rows", "file"):
+            return "day"
+        case ("seed" | "duration",) | ("calendar", "start"):
+            return "day"
+    return "remedy"
 
 
 def _party_selectors(scenario: Scenario) -> list[str]:
@@ -77,7 +91,7 @@ TARGETS: Final[dict[str, Callable[[Scenario], list[str]]]] = {
 
 def is_range(path: str, value: str) -> bool:
     """Whether a value of a varied setting stands for the targets or the starts of a fault."""
-    if START_PATH.fullmatch(path) and _PERIOD.fullmatch(value):
+    if chosen_by(path) == "start" and _PERIOD.fullmatch(value):
         return True
     return value.startswith(EVERY) and path.startswith("faults[")
 
@@ -96,17 +110,17 @@ def expanded(path: str, values: Sequence[str], scenario: Scenario) -> list[str]:
 
 
 def _expand_value(path: str, value: str, scenario: Scenario) -> list[str]:
-    if START_PATH.fullmatch(path):
+    if chosen_by(path) == "start":
         clock = clock_of(scenario)
         moments = ((at_us, clock.moment(at_us)) for at_us in expand_starts_us(value, scenario))
         return [moment.isoformat() if moment else show_duration(at_us) for at_us, moment in moments]
-    if not TARGET_PATH.fullmatch(path):
+    if chosen_by(path) != "target":
         raise UnitError("only a fault's node, nodes or at can have such a range")
     if (kind := value.removeprefix(EVERY)) not in TARGETS:
         listed = ", ".join(EVERY + word for word in TARGETS)
         raise UnitError(f"expected one of {listed}{typo_hint(kind, TARGETS)}")
     selectors = TARGETS[kind](scenario)
-    if path.endswith(".nodes"):
+    if "nodes" in path:
         return [to_inline_toml([selector]) for selector in selectors]
     return list(map(as_override_value, selectors))
 

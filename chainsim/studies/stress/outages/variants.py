@@ -1,10 +1,10 @@
 """Builds a scenario for each combination of varied settings, and chooses the ranking figure.
 
-``run --vary`` and ``stress`` both use this. A combination is a ``Point``: a tuple of overrides such
-as ``("faults[0].node=v1", "faults[0].at=10:00")``. A *range*, such as ``every:party``, is one value
-that stands for many, and makes the variation a stress test. The *market* of a combination is its
-scenario without faults. A *figure* is a measured result, such as the value that failed. An outage
-takes down one *target*, such as a bank, at a *start* time.
+``run --vary`` and ``stress`` both use this. A combination is a ``Point``: a tuple of settings, such
+as ``faults[0].node=v1`` and ``faults[0].at=10:00``. A *range*, such as ``every:party``, is one
+value that stands for many, and makes the variation a stress test. The *market* of a combination is
+its scenario without faults. A *figure* is a measured result, such as the value that failed. An
+outage takes down one *target*, such as a bank, at a *start* time.
 """
 
 import re
@@ -14,15 +14,15 @@ from datetime import datetime
 from itertools import product, starmap
 from typing import Final
 
-from chainsim.runs.follow_ups.baseline import WITH_BASELINE
 from chainsim.runs.follow_ups.needs import for_figures
 from chainsim.studies.planning.variation import (
     Point,
     RunRow,
     require_small_grid,
     setting_combinations,
+    texts_of,
 )
-from chainsim.studies.stress.outages.planned import PlannedOutage
+from chainsim.studies.stress.outages.planned import CITY, PlannedOutage
 from chainsim.studies.stress.outages.ranges import expanded, is_range
 from chainsim.studies.stress.outages.untried import Gap, untried_starts
 from chainsim.studies.stress.ranking import BY_MONEY, BY_WAIT
@@ -36,7 +36,7 @@ from scenarios.loading.reading.by_hand import as_option
 from scenarios.market.genesis import has_assets
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
-from scenarios.syntax.overrides import parse_setting
+from scenarios.syntax.overrides import setting_of
 from scenarios.tables.metric_text import figure_named
 from scenarios.tables.metrics import MONEY_FIGURES
 from scenarios.values.units import MINUTE_US
@@ -51,7 +51,9 @@ TRANSACTION_US: Final = 600
 
 _NOT_OF_THE_MARKET: Final = re.compile(r"(faults|expect)\b.*", re.DOTALL)
 """Matches the settings of faults and expectations, which don't change the run without faults."""
-WITHOUT_FAULTS: Final = ("faults=[]", "expect={}")
+WITH_BASELINE: Final = setting_of("expect.beside", "undisturbed")
+"""The setting that compares a run with the same run without faults."""
+WITHOUT_FAULTS: Final = (setting_of("faults", "[]"), setting_of("expect", "{}"))
 """The overrides for loading a scenario only to expand its ranges. Its faults must be left out,
 since they are incomplete until the ranges supply their target and start."""
 _LONG_CRASH: Final = 'faults=[{kind="crash",for="2h"}]'
@@ -159,7 +161,7 @@ class Variants:
     @property
     def fixed_faults(self) -> int:
         """The number of faults that no setting varies, if another fault is varied."""
-        paths = {parse_setting(setting).path.partition(".")[0] for setting in self.points[0]}
+        paths = {setting.path.partition(".")[0] for setting in self.points[0]}
         count = len(self.scenarios[self.points[0]].faults)
         varied = sum(f"faults[{index}]" in paths for index in range(count))
         return count - varied if varied else 0
@@ -172,7 +174,7 @@ class Variants:
             return {}
         markets: dict[Point, tuple[Scenario, list[Fault]]] = {}
         for point, scenario in self.scenarios.items():
-            paths = {parse_setting(setting).path for setting in point}
+            paths = {setting.path for setting in point}
             _, outages = markets.setdefault(market_settings(point), (scenario, []))
             outages += (
                 fault
@@ -204,14 +206,15 @@ class Variants:
         row: RunRow,
         *,
         seeded: bool,
-        complete: Callable[[Point], Point] = tuple,
+        complete: Callable[[Point], Sequence[str]] = texts_of,
     ) -> str:
         """The command line that repeats one run. ``start`` ends with the scenario's name, and
         ``fixed`` are the overrides of all runs. ``complete`` turns a combination into overrides."""
-        overrides = (*fixed, *complete(row.point), *self._sites(row.point), *self._implied)
+        implied = texts_of((*self._sites(row.settings), *self._implied))
+        overrides = (*fixed, *complete(row.settings), *implied)
         settings = map(as_option, overrides)
         words = " ".join((start, *settings, *([f"--seed {row.seed}"] if seeded else [])))
-        return words + exec_flag(self.scenarios[row.point].consensus.protocol)
+        return words + exec_flag(self.scenarios[row.settings].consensus.protocol)
 
 
 def business_of(market: Scenario) -> list[tuple[int, bytes]]:
@@ -223,7 +226,7 @@ def business_of(market: Scenario) -> list[tuple[int, bytes]]:
 
 def market_settings(point: Point) -> Point:
     """The overrides of a combination that also change the run without faults."""
-    return tuple(setting for setting in point if not _NOT_OF_THE_MARKET.fullmatch(setting))
+    return tuple(setting for setting in point if not _NOT_OF_THE_MARKET.fullmatch(setting.path))
 
 
 def _loading_key(point: Point) -> tuple[Point, bool]:
@@ -232,7 +235,7 @@ def _loading_key(point: Point) -> tuple[Point, bool]:
     The first combination that selects a city is loaded separately, since only loading gives the
     warnings about cities.
     """
-    return market_settings(point), any("city:" in setting for setting in point)
+    return market_settings(point), any(CITY in setting.value for setting in point)
 
 
 def require_figure(option: str, text: str, scenario: Scenario) -> str:
@@ -257,7 +260,7 @@ def _points(load: Callable[[Point], Scenario], varied: Varied) -> Iterator[Point
     count = 0
     for chosen in product(*(values for _, values in others)):
         fixed = dict(zip((path for path, _ in others), chosen, strict=True))
-        base = load((*(f"{path}={value}" for path, value in fixed.items()), *WITHOUT_FAULTS))
+        base = load((*starmap(setting_of, fixed.items()), *WITHOUT_FAULTS))
         points = setting_combinations(
             [
                 (path, [fixed[path]] if path in fixed else expanded(path, values, base))

@@ -104,7 +104,7 @@ class TargetGrid:
         starts_us = sorted({at_us for at_us, _ in common})
         starts_per_column = ceil(len(starts_us) / MAX_COLUMNS) or 1
         self.headings: Final = list(
-            map(analysis.clock(worst.point).time, starts_us[::starts_per_column])
+            map(analysis.clock(analysis.row(worst).settings).time, starts_us[::starts_per_column])
         )
         column_of = {at_us: place // starts_per_column for place, at_us in enumerate(starts_us)}
         columns: dict[str, list[list[Outage]]] = {

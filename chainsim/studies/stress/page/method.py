@@ -3,8 +3,8 @@
 A stress test takes down one *target* (an institution or a city) at a time, and tries many *starts*
 (times at which the outage begins). Most outages are only *screened*, that is, estimated without
 consensus. A *remedy* is a changed setting that the test compares with the original. Value is *held
-up* while it waits because of the outage. A ``Point`` is the tuple of overrides that defines one
-run, such as ``("network.loss=0.05",)``. The page's first *sheet* has the findings; details follow.
+up* while it waits because of the outage. A ``Point`` is the tuple of settings that defines one
+run. The page's first *sheet* has the findings; details follow.
 """
 
 from collections import Counter
@@ -27,7 +27,6 @@ from chainsim.support.text.quantities import long_duration, plural
 from scenarios.derived_facts import seats
 from scenarios.places.cities import node_cities
 from scenarios.schema import Scenario
-from scenarios.syntax.overrides import parse_setting
 from scenarios.workload import Workload
 from scenarios.workload.auction import Auction
 from scenarios.workload.intraday_credit import NO_CREDIT, IntradayCredit
@@ -151,8 +150,8 @@ def describe_runs(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> str:
 
 
 def _varied_fault_phrases(scenario: Scenario, point: Point) -> Iterator[str]:
-    """Yield a phrase for each fault that the overrides in ``point`` change."""
-    tables = {parse_setting(setting).field.partition(".")[0] for setting in point}
+    """Yield a phrase for each fault that the settings in ``point`` change."""
+    tables = {setting.field.partition(".")[0] for setting in point}
     for index, fault in enumerate(scenario.faults):
         if f"faults[{index}]" in tables:
             words = fault.PHRASE.format(who="the target", was="was", kind=fault.kind)
@@ -173,7 +172,7 @@ def _describe_network(scenarios: Sequence[Scenario]) -> str:
 
 def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterator[str]:
     """Yield a paragraph for each assumption that the scenarios make."""
-    used = [scenarios[row.point] for row in ranking.rows]
+    used = [scenarios[row.settings] for row in ranking.rows]
     protocols = _either(scenario.consensus.protocol for scenario in used)
     yield (f"Outages are ranked by {ranking.metric.label} ({ranking.metric.plain_meaning}).")
     if ranking.figure == HELD_UP:

@@ -111,8 +111,9 @@ def _sheet(analysis: Analysis, wording: Wording) -> Sheet:
     # Plot the outage that keeps the most value waiting (its *hold-up*), or else the top-ranked one.
     outage = section.hold_up.outage if section.hold_up else section.targets[0]
     curve = Markup()
-    if story := analysis.row(outage).money.story:
-        clock = analysis.clock(outage.point)
+    row = analysis.row(outage)
+    if story := row.money.story:
+        clock = analysis.clock(row.settings)
         when = ", before the change" if analysis.findings.remedies else ""
         curve = curve_figure(story.money, section.asset, clock, f"{outage.target} down{when}")
     lines = GRID_LINES_BELOW_REMEDIES if analysis.findings.remedies else GRID_LINES
@@ -135,7 +136,7 @@ def _cases(analysis: Analysis, sheets: Sequence[Sheet]) -> Iterator[Case]:
         rows.append(max([*rows, *full], key=lambda row: round(row.halt_us / MINUTE_US)))
     statements = [statement for sheet in sheets for statement in sheet.statements]
     # The dictionary removes duplicates.
-    for row in {(row.point, row.seed): row for row in rows}.values():
+    for row in {(row.settings, row.seed): row for row in rows}.values():
         if story := row.money.story:
             headlines = [
                 each for each in statements if each.source and analysis.row(each.source) is row

@@ -21,7 +21,7 @@ from msgspec.structs import replace
 
 from chainsim.runs.paired_runs.child_processes import Forks
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.studies.planning.variation import Point, RunRow
+from chainsim.studies.planning.variation import Point, RunRow, texts_of
 from chainsim.studies.stress.journal import Journal, Searched
 from chainsim.studies.stress.outages.grid import OutageGrid, latest_start_us
 from chainsim.studies.stress.outages.planned import PlannedOutage, Target
@@ -31,6 +31,7 @@ from chainsim.studies.stress.screening.rows import Screening, Screenings
 from chainsim.studies.stress.search.worst import Finalists, Pick, choose_finalists
 from chainsim.studies.stress.selection import group_by_target, quoted
 from scenarios.faults import Fault
+from scenarios.syntax.overrides import setting_of
 from scenarios.tables.metrics import ESCAPED, MONEY_FIGURES
 
 
@@ -93,7 +94,7 @@ class OutageSearch:
     def _recall_or_search(self, templates: Mapping[Target, PlannedOutage], seed: int) -> Searched:
         """The worst starts under one remedy: from the journal, or else from a new search."""
         settings = next(iter(templates.values())).settings
-        key = settings, seed, tuple(templates)
+        key = texts_of(settings), seed, tuple(templates)
         if self._journal and (result := self._journal.searched(*key)):
             self._report(len(templates))
             return result
@@ -134,7 +135,7 @@ class OutageSearch:
             # deadline, they meet another leader's turn.
             beyond_budget |= {shortlist.to_screen[number][0]: None for number in sorted(racing)}
         return Searched(
-            first.settings,
+            texts_of(first.settings),
             seed,
             tuple(templates),
             tuple(picks),
@@ -176,12 +177,12 @@ class OutageSearch:
         winners = list(_winning_rows(ranking, shortlist.rivals))
         # The report warns of the most value that escapes an order, whichever figure ranks it.
         winners += _largest_escapes(Ranking(ESCAPED, finalists, outages=outages))
-        return [pick_of[row.point] for row in winners]
+        return [pick_of[row.settings] for row in winners]
 
 
 def _label(number: int) -> Point:
     """A unique key for a finalist's run. It is never shown, so a number suffices."""
-    return (str(number),)
+    return (setting_of("finalist", str(number)),)
 
 
 def _winning_rows(ranking: Ranking, counts: Mapping[Target, int]) -> Iterator[RunRow]:

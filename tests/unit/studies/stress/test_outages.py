@@ -7,7 +7,9 @@ import pytest
 from chainsim.api.loading import load
 from chainsim.studies.stress.outages.grid import OutageGrid
 from chainsim.studies.stress.outages.key_times import KeyTime, with_covering_starts
+from chainsim.studies.stress.outages.ranges import chosen_by
 from chainsim.support.exit_codes import Refused
+from tests.points import point_of
 from tests.unit.cli.stress_market import MARKET
 
 MINUTE_US = 60_000_000
@@ -18,7 +20,7 @@ def grid_of(source=MARKET, varied=(), targets=(), length=120, step=120):
 
 
 def column(grid, place):
-    return list(dict.fromkeys(outage.point()[place].partition("=")[2] for outage in grid.outages))
+    return list(dict.fromkeys(outage.point()[place].value for outage in grid.outages))
 
 
 def times(grid, day="2027-03-11"):
@@ -105,12 +107,25 @@ def test_a_target_can_be_given_by_the_name_that_the_outputs_use():
         grid_of(twice, targets=["A & Co"])
 
 
+@pytest.mark.parametrize(
+    ("chosen", "paths"),
+    [
+        ("target", ["faults[0].node", "faults[12].nodes", 'faults[0]."node"']),
+        ("start", ["faults[1].at"]),
+        ("day", ["seed", "duration", "calendar.start", "workload[1].rows.file"]),
+        ("remedy", ["faults", "faults[0].for", "workload[0].duration", "workload[0].at", "[0"]),
+    ],
+)
+def test_a_path_says_what_its_setting_chooses(chosen, paths):
+    assert set(map(chosen_by, paths)) == {chosen}
+
+
 def test_pairs_are_those_of_the_five_most_critical_institutions_at_all_starts():
     grid = grid_of(targets=["validator", "party", "pairs"])
     ranked = [(name,) for name in ("cedar", "birch", "v2", "cb", "v3", "v1")]
     pairs = grid.pairs(ranked)
     assert (len(pairs), len({outage.target for outage in pairs})) == (40, 10)
-    assert pairs[0].point() == (
+    assert pairs[0].point() == point_of(
         'faults[0].nodes=["cedar", "birch"]',
         "faults[0].at=2027-03-11T10:00:00",
     )

@@ -20,6 +20,7 @@ from chainsim.studies.stress.page.heat_map import figure_of, maps_of
 from chainsim.studies.stress.page.sheets import stress_page
 from chainsim.studies.stress.ranking import BY_MONEY, Ranking
 from scenarios.loader import load_text
+from tests.points import point_of
 from tests.unit.cli.stress_market import MARKET, RATE
 from tests.unit.results.auction_market import AUCTION
 
@@ -51,7 +52,9 @@ def ranked(rows, **options):
 
 
 def text_of(ranking):
-    scenarios = {it.point: load_text(MARKET, "market", [LENGTH, *it.point]) for it in ranking.rows}
+    scenarios = {
+        it.settings: load_text(MARKET, "market", [LENGTH, *it.point]) for it in ranking.rows
+    }
     body = stress_page(Analysis(ranking, scenarios), lambda row: row.title).partition("<body>")[2]
     return " ".join(unescape(re.sub("<[^>]*>", " ", body)).split())
 
@@ -99,7 +102,7 @@ def test_the_page_shows_and_explains_the_figure_that_ranks_the_runs(rows):
 
 
 def test_the_assumptions_give_the_timetable_of_an_auction(rows):
-    scenarios = {row.point: load_text(AUCTION) for row in rows}
+    scenarios = {row.settings: load_text(AUCTION) for row in rows}
     text = " ".join(method.assumptions(ranked(rows), scenarios))
     assert "FR takes bids from 2027-05-03 10:00 to 11:00, and settles at 2027-05-04 10:00." in text
 
@@ -148,7 +151,7 @@ def test_page_of_an_interrupted_screening_claims_no_recovery(rows):
 
 
 def test_map_of_many_targets_keeps_a_small_failure_among_large_delays(rows):
-    many = [replace(rows[0], point=(f"faults[0].node=b{n}",)) for n in range(35)]
+    many = [replace(rows[0], settings=point_of(f"faults[0].node=b{n}")) for n in range(35)]
     ranking = ranked([costing(many[0], failed=1), *(costing(it, late=9) for it in many[1:])])
     failed, late = maps_of(ranking, "EUR")
     assert (list(failed.targets), len(late.targets)) == (["b0"], 30)

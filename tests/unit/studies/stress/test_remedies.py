@@ -11,6 +11,7 @@ from chainsim.studies.stress.findings.preamble import best_remedy
 from chainsim.studies.stress.findings.remedies import compare_settings
 from chainsim.studies.stress.findings.verdicts import baseline_loss_sentences, verdict_on
 from chainsim.studies.stress.ranking import Ranking
+from tests.points import point_of
 from tests.unit.cli.stress_market import MARKET, RATE
 
 pytestmark = pytest.mark.usefixtures("shared_runs")
@@ -32,7 +33,9 @@ def outage(setting, city, *, failed=0, late=0, delay_us=0, halt_us=0, start="10h
         total_harm=(harm,),
         baseline_harm=(TotalHarm(asset="EUR", mean_delay_us=0),),
     )
-    point = (f"faults[0].node=city:{city}", f"faults[0].at={start}", f"validators={setting}")
+    point = point_of(
+        f"faults[0].node=city:{city}", f"faults[0].at={start}", f"validators={setting}"
+    )
     return screened_row(point, 1, money, halt_us)
 
 
@@ -92,7 +95,10 @@ def test_an_interrupted_test_or_a_fork_gives_no_verdict():
 
 def test_the_logs_of_two_days_are_no_remedies():
     row = outage(4, "north")
-    days = [replace(row, point=(f"workload[1].rows={day}.csv",)) for day in ("monday", "tuesday")]
+    days = [
+        replace(row, settings=point_of(f"workload[1].rows={day}.csv"))
+        for day in ("monday", "tuesday")
+    ]
     assert compare_settings(Ranking("mean_delay", days)) == []
 
 
