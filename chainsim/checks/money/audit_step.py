@@ -68,6 +68,12 @@ class Delivery(NamedTuple):
     is_price_day_known: bool = True
     """False if the trade named no settlement date, so that ``due`` is merely the day of acceptance
     and may not be the day for which the price was agreed."""
+    taken: tuple[tuple[date, int], ...] = ()
+    """(day, units) for each redemption that took a part of ``face`` before the delivery."""
+
+    def face_at(self, day: date) -> int:
+        """The part of ``face`` that was not yet redeemed at the close of ``day``."""
+        return self.face - sum(units for taken_on, units in self.taken if taken_on <= day)
 
 
 class AuditStep:

@@ -141,21 +141,22 @@ def claim_for_pending_trades(books: Books, security: Security, coupon: DueCoupon
     """Note the market claims of the trades that are due but unsettled on a coupon's record date."""
     left = dict(coupon.held)
     for _, trade in sorted(security.trades.items()):
-        if _is_redeemed(security, trade):
-            continue
         if trade.accepted and buyer_gets_coupon(books, security, coupon, trade.due, trade.cum):
             seller = trade.delivery.source
             before = left.get(seller, 0)
-            after = left[seller] = before - trade.delivery.amount.amount
+            after = left[seller] = before - _units_sold(security, trade, coupon)
             if claim := earned(security, coupon, before) - earned(security, coupon, after):
                 trade.claims[coupon.number] = claim
                 books.claiming[trade.id] = trade
 
 
-def _is_redeemed(security: Security, trade: Trade) -> bool:
-    """Whether a trade delivers the cash of redeemed units, in a series whose contract may redeem
-    at any time and price. That cash earns no further coupon or income."""
-    return bool(security.terms.contract) and trade.delivery.amount.asset != security.terms.id
+def _units_sold(security: Security, trade: Trade, coupon: DueCoupon) -> int:
+    """The units of a trade that earn ``coupon``: those that were unredeemed on its record date."""
+    delivered = trade.delivery.amount
+    if not trade.taken:
+        return delivered.amount
+    left = delivered.amount if delivered.asset == security.terms.id else 0
+    return left + sum(units for day, units in trade.taken if day > coupon.recorded)
 
 
 def credit_frozen(
@@ -242,12 +243,15 @@ def coupons_owed_to_buyer(books: Books, trade: Trade) -> list[DueCoupon]:
     _, matched_on = books.matched.get(trade.id, (0, None))
     due = trade.due or matched_on
     is_dated = due is not None and books.rules.late_market_claims
-    is_dated = is_dated and not _is_redeemed(security, trade)
     return [
         coupon
         for coupon in security.recorded()
         if coupon.number in trade.claims
-        or (is_dated and buyer_gets_coupon(books, security, coupon, due, trade.cum))
+        or (
+            is_dated
+            and buyer_gets_coupon(books, security, coupon, due, trade.cum)
+            and _units_sold(security, trade, coupon)
+        )
     ]
 
 
@@ -259,9 +263,8 @@ def _delivery(books: Books, security: Security, trade: Trade) -> Delivery:
     if trade.cum and due == trade.due:  # A holiday that was added since the proposal doesn't count.
         cum = trade.cum
     seller, buyer = trade.delivery.source, trade.delivery.target
-    return Delivery(
-        security.terms, seller, buyer, trade.face, due, cum, is_price_day_known=bool(price_day)
-    )
+    deal = Delivery(security.terms, seller, buyer, trade.face, due, cum, taken=trade.taken)
+    return deal._replace(is_price_day_known=bool(price_day))
 
 
 def pass_coupons_to_buyer(step: AuditStep, trade: Trade) -> Objections:
@@ -270,7 +273,7 @@ def pass_coupons_to_buyer(step: AuditStep, trade: Trade) -> Objections:
     Normally the entitlement moves. The seller pays cash instead if either side has already been
     paid the coupon, and for any part that its unfrozen entitlement can't cover.
     """
-    books, quantity = step.books, trade.delivery.amount.amount
+    books = step.books
     seller, buyer = trade.delivery.source, trade.delivery.target
     if trade.series in books.genesis.currencies:
         return
@@ -278,6 +281,7 @@ def pass_coupons_to_buyer(step: AuditStep, trade: Trade) -> Objections:
     step.deliveries.append(_delivery(books, security, trade))
     for coupon in coupons_owed_to_buyer(books, trade):
         books.counts["claims"] += int(step.succeeded)
+        quantity = _units_sold(security, trade, coupon)
         if coupon.number in trade.claims:
             amount = available = trade.claims[coupon.number]
         elif coupon.has_paid(seller):

@@ -15,6 +15,7 @@ unfair outcomes, so under them a finding is only a note.
 from bisect import bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
+from datetime import date
 from fractions import Fraction
 from functools import partial
 from itertools import pairwise
@@ -112,7 +113,10 @@ class Economics(MoneyProperty):
             # date is still to come, but the buyer didn't pay for the coupon.
             if is_recorded == (number >= first):
                 accounts = self._coupons[deal.terms.id, number]
-                face = deal.face if is_recorded else -deal.face
+                if is_recorded:
+                    face = deal.face_at(security.coupons[number].recorded)
+                else:
+                    face = -deal.face_at(date.max)
                 accounts.bought.update({deal.buyer: face, deal.seller: -face})
                 accounts.deals.update((deal.buyer, deal.seller))
                 accounts.has_old_deals |= not deal.cum.binds  # true under rules versions 1 and 2

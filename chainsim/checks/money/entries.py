@@ -115,6 +115,9 @@ class Trade(msgspec.Struct):
     """The business day for which the scenario computed the price; None if that is unknown."""
     place: int = 0
     """The trade's position in the order of matching."""
+    taken: tuple[tuple[date, int], ...] = ()
+    """For a series that names a contract: (day, units) for each redemption that took units out of
+    the delivery."""
 
     @property
     def legs(self) -> tuple[Leg, Leg]:

@@ -125,6 +125,8 @@ def _take_from_trade(step: AuditStep, series: Series, trade: Trade, units: int, 
     units are freed, and the buyer pays that much less; if that can't be, the trade is cancelled.
     """
     sold, price = trade.delivery.amount, trade.payment.amount
+    if series.contract:
+        trade.taken += ((step.books.day(), units),)
     if units == sold.amount and (cash or not step.books.rules.governed_series):
         trade.delivery = replace(trade.delivery, amount=Money(series.currency, cash))
         return True

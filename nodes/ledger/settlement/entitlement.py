@@ -25,7 +25,7 @@ An income that a series' contract has declared counts as a coupon here, under it
 ``Declared.coupon_number``.
 """
 
-from collections.abc import Container, Iterator
+from collections.abc import Container, Iterator, Sequence
 from datetime import date
 from fractions import Fraction
 from heapq import merge
@@ -335,7 +335,7 @@ def _claim_for_pending(ctx: TxContext, series: Series, coupon: CouponDate) -> No
 
 def _delivers_proceeds(series: Series, delivery: Lot) -> bool:
     """Whether a redemption has turned a trade's units of a governed series into cash. That series
-    may go on paying, and the cash is no measure of the units, so the trade gets no new claims."""
+    may go on paying, and the cash is no measure of the units, so it earns no claims."""
     return bool(series.contract) and delivery.asset != series.id
 
 
@@ -358,9 +358,9 @@ def pass_claims_to_buyer(ctx: TxContext, instruction: Instruction) -> None:
     for claim in pending:
         income = Income(ctx, series, claim.number)
         _transfer_coupon(ctx, instruction.legs, income, claim, claim.amount)
-    if due and not _delivers_proceeds(series, instruction.delivery):
-        passed = {claim.number for claim in pending}
-        pass_late_claims(ctx, series, instruction.legs, due, instruction.first_coupon or 0, passed)
+    if due:
+        passed, first = {claim.number for claim in pending}, instruction.first_coupon or 0
+        pass_late_claims(ctx, series, instruction.legs, due, first, passed, instruction.taken or ())
 
 
 def pass_late_claims(
@@ -370,13 +370,18 @@ def pass_late_claims(
     due: date,
     first_coupon: int = 0,
     passed: Container[int] = (),
+    taken: Sequence[tuple[date, int]] = (),
 ) -> None:
     """Give the buyer the coupons recorded since a trade was ``due``, apart from those that have
     ``passed`` to it already. A trade that was funded only after a record date has no stored claim.
-    ``legs`` are the delivery and the payment; ``is_cum_coupon`` explains ``first_coupon``."""
-    seller, quantity = legs[0].source, legs[0].amount
-    for number in _coupons_recorded_since(ctx, series, first_coupon, due):
-        if number not in passed:
+    ``legs`` are the delivery and the payment; ``is_cum_coupon`` explains ``first_coupon``, and
+    ``Instruction`` explains ``taken``."""
+    seller = legs[0].source
+    delivered = 0 if _delivers_proceeds(series, legs[0]) else legs[0].amount
+    for coupon in _coupons_recorded_since(ctx, series, first_coupon, due):
+        number = coupon.number
+        quantity = delivered + sum(units for day, units in taken if day > coupon.record_date)
+        if quantity and number not in passed:
             income = Income(ctx, series, number)
             amount, cover = income.earned_by(quantity), 0
             if not income.is_paid(seller):
@@ -387,19 +392,19 @@ def pass_late_claims(
 
 def _coupons_recorded_since(
     ctx: TxContext, series: Series, first_coupon: int, due: date
-) -> Iterator[int]:
-    """Yield the numbers of the coupons that belong to the buyer of a late delivery, and whose
-    record dates have passed."""
+) -> Iterator[CouponDate]:
+    """Yield the coupons that belong to the buyer of a late delivery, and whose record dates have
+    passed."""
     upcoming = ctx.get((kinds.UPCOMING, series.id))
     for coupon in schedule(series, ctx.closed):
         if coupon.record_date < ctx.today() and is_cum_coupon(ctx, first_coupon, due, coupon):
             is_open = upcoming is not None and coupon.number >= upcoming.number
             if is_open or ctx.get((kinds.COUPON, series.id, str(coupon.number))) is not None:
-                yield coupon.number
+                yield coupon
     if due < ctx.today():  # A delivery that is on time need not read all past declarations.
         for income in _declared_incomes(ctx, series, with_paid=True):
             if is_cum_coupon(ctx, first_coupon, due, income):
-                yield income.number
+                yield income
 
 
 def _transfer_coupon(

@@ -356,3 +356,17 @@ def test_lifting_a_whole_order_frees_the_income_of_a_bond_without_further_coupon
     market.pay_due()
     assert market.parts("exchange-a", "PKR")[2] == 0
     assert market.violations() == {}
+
+
+@pytest.mark.parametrize("fraction", ["1/2", "1"])
+def test_late_buyer_gets_the_income_that_redeemed_units_had_earned(fraction: str) -> None:
+    market = Governed()
+    before = market.parts("dealer-2", "PKR")[0]
+    market.sell(80, 80, settlement_date=TUESDAY)
+    market.income("0.1")
+    market.redemption(fraction)
+    market.pay_due()
+    market.ok("dealer-2", "DVP_SETTLE", id="t")
+    unredeemed = market.parts("dealer-2")[0]
+    assert market.parts("dealer-2", "PKR")[0] + unredeemed == before + 8
+    assert market.violations() == {}
