@@ -23,7 +23,7 @@ from chainsim.results.tables.log_table import LogLine
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.exit_codes import Refused
 from consensus.declaring.lookup import without_users_code
-from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PKR, USD
+from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PKR, PLAIN_UNITS, USD
 from nodes.ledger.genesis import Genesis
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
@@ -256,14 +256,15 @@ class Ledger:
 
     @cached_property
     def _decimal_places(self) -> dict[str, int]:
-        """The decimal places of each currency, and of each security's face value."""
+        """The decimal places of each currency and token, and of each security's face value."""
         genesis = self._genesis()
         series = [(spec.id, spec.instrument, spec.currency) for spec in genesis.series]
         # Add the series that transactions defined after the genesis.
         for body in self._read(queries.defined_series):
             series.append((body["id"], body["instrument"], body.get("currency", PKR)))
         units = {code: code for code in genesis.currencies}
-        units |= {name: code for name, kind, code in series if kind not in ("commodity", "token")}
+        units |= {name: code for name, kind, code in series if kind != "commodity"}
+        units |= {spec.id: PLAIN_UNITS for spec in genesis.series if spec.is_token}
         return {
             asset: decimal_places_of(code, dict(genesis.decimals)) for asset, code in units.items()
         }

@@ -28,7 +28,7 @@ from nodes.ledger.instruments.quotes import cost_of
 from nodes.ledger.instruments.registry import auction_rules, awaits_coupon
 from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.request_checks.access import access_row_for
-from nodes.ledger.values.records import CENTRAL_BANK, EXCHANGE, Account, Series
+from nodes.ledger.values.records import CENTRAL_BANK, EXCHANGE, MINISTRY, Account, Series
 from scenarios.tables.genesis_spec import plain_role
 from scenarios.values.units import show_duration
 from scenarios.verbs.cash_accounts import CashAccounts
@@ -123,6 +123,10 @@ class Issues:
                 problem = f"{money.asset} is issued without payment; remove price and rate"
                 raise VerbError("", problem)
             return [Part(self.issuer(verb), tx.CashMint(account=account.id, amount=money))]
+        issuer = self._names.owner(series.issuer_account, "")
+        if series.is_token or self._names.roles[issuer] != MINISTRY:
+            remedy = "mint it in a `call` of its contract, or give it as an opening balance"
+            raise VerbError("issue", f"{series.id} is a token or has a private issuer; {remedy}")
         if not self._days.has_days:
             raise VerbError("", 'an issue needs a business day; add the workload { kind = "days" }')
         at_us = max(at_us, self._surroundings.first_issue_us)

@@ -14,7 +14,7 @@ from scenarios.verbs.spec import VerbError
 def _parts(planning: Planning, request: Request) -> list[Part]:
     names, verb, surroundings = planning.names, request.verb, planning.surroundings
     stock = names.money(verb.subject, "attest")
-    if stock.asset not in names.series or not names.series[stock.asset].metal:
+    if stock.asset not in names.series or not names.series[stock.asset].has_vault:
         raise VerbError("attest", f"{stock.asset} is no commodity, so no vault holds it")
     if not surroundings.days.has_days:
         raise VerbError("", 'a report needs a business day; add the workload { kind = "days" }')

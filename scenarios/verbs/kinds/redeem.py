@@ -24,6 +24,8 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
     if series is None:
         burn = tx.CashBurn(account=account.id, amount=money)
         return [Part(authority(names, verb), burn, (account.owner,))]
+    if series.is_token:
+        raise VerbError("redeem", f"only a contract can burn the token {series.id}; use a `call`")
     if not series.metal:
         problem = f"{series.id} is repaid to all its holders on {series.maturity_date}"
         raise VerbError("redeem", f'{problem}; use the workload {{ kind = "coupons" }} for that')

@@ -14,6 +14,7 @@ from chainsim.dashboard.panels.market.boxes import small_chart
 from chainsim.dashboard.panels.rows import length_of
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
+from tests.simulation.contracts import test_tokens
 from tests.unit.dashboard.support import (
     EVENING,
     FAST,
@@ -147,6 +148,13 @@ def test_prices_and_values_are_those_of_the_stored_programme_also_after_a_rewind
     assert [party.id for party in scene.holders[:2]] == ["gulf-fund", "bank"]
     press(app, *f"g{60 * 3600}", "enter", "escape")
     assert box(screen(app, 160, 48), "tokens") == box(early, "tokens")
+
+
+def test_a_fund_is_listed_but_not_compared_with_the_cap() -> None:
+    scenario = load_text(test_tokens.MARKET.replace("STEPS", test_tokens.STEPS))
+    tokens = box(screen(market(scenario, 6 * SECOND_US), 160, 48), "tokens")
+    assert any(line.startswith("GOLD-FUND 150.00 102 units 15,225 USD") for line in tokens)
+    assert "programme's market value 7,000 USD" in tokens
 
 
 def test_a_party_that_only_receives_is_a_holder() -> None:

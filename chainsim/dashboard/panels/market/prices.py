@@ -105,7 +105,7 @@ def ledger_note(scene: Scene, width: int) -> Rows:
 
 
 def _market_value(scene: Scene) -> tuple[str, bool]:
-    """States the market value of all tokens in dollars, if any, and whether it exceeds the cap."""
+    """States the programme's market value in dollars, if any, and whether it exceeds the cap."""
     programme = scene.register.programme
     counted = (token for token in programme.tokens if token.id not in programme.outside)
     values = [scene.prices.listing(token).token for token in counted]
@@ -115,4 +115,5 @@ def _market_value(scene: Scene) -> tuple[str, bool]:
     bound = "" if all(value.market_value for value in values) else "at least "
     amount = short_amount(total.minor, total.asset, scene.model.subjects.units)
     is_above_cap = programme.cap is not None and total.minor > programme.cap.minor
-    return f"market value {bound}{amount}", is_above_cap
+    whose = "programme's " if programme.outside else ""
+    return f"{whose}market value {bound}{amount}", is_above_cap
