@@ -18,7 +18,7 @@ from scenarios.workload.base import Ordering, Submission, Workload
 _IN_SEQUENCE: Final[dict[object, tuple[str, ...]]] = {
     "auction": ("AUCTION_CLOSE", "AUCTION_ALLOT", "AUCTION_SETTLE"),
     "commodity": ("PRICE_FIX",),
-    "coupons": ("COUPON_DECLARE", "COUPON_PAY", "REDEEM"),
+    "coupons": ("COUPON_DECLARE", "COUPON_PAY", "PAY_DUE", "REDEEM"),
     "days": ("DAY_OPEN", "FX_FIX"),
     "log": ("DVP_PROPOSE", "DVP_MATCH"),
     "offer": ("OFFER_CLOSE", "OFFER_SETTLE"),

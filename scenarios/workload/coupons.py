@@ -1,7 +1,7 @@
 """The workload ``coupons``: the central bank declares and pays coupons, and repays maturing debt.
 
 A payment to many holders can be split into *pages*, one transaction each. A *series* is one bond or
-bill.
+bill. A *governed* series names a contract, which may declare further payments during the run.
 """
 
 from collections.abc import Iterator
@@ -16,12 +16,13 @@ from nodes.ledger.values.records import CENTRAL_BANK, MINISTRY, Series
 from scenarios.errors import ScenarioError
 from scenarios.values.units import Duration, Time, show_duration
 from scenarios.workload.base import Context, Definition, Submission, Workload
+from scenarios.workload.verbs import surroundings_of
 
 ROLES = (CENTRAL_BANK, MINISTRY)
 """The ledger roles needed: the paying agent (central bank) and the issuer (ministry)."""
 
-_Step = tuple[int, Servicing]
-"""A time, and the transaction to send then: COUPON_DECLARE, COUPON_PAY or REDEEM."""
+_Step = tuple[int, Servicing | tx.PayDue]
+"""A time, and the transaction to send then: COUPON_DECLARE, COUPON_PAY, PAY_DUE or REDEEM."""
 
 MAX_DAYS: Final = 10_000
 """The limit on business days in a run (forty years), because planning visits each one."""
@@ -33,6 +34,9 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     On each payment day, the central bank sends COUPON_DECLARE, then COUPON_PAY, and then REDEEM if
     the series matures. The issuer's account must hold the money. A refused payment fails the run,
     and blocks the later coupons and the redemption of that series. Only ``attempts`` retries it.
+
+    A series with a ``contract`` implies this workload. On every business day, it gets a PAY_DUE
+    before any REDEEM, in the same pages as a coupon. That pays what its contract has declared.
 
     With ``calendar.hours``, default times count from the opening, stated ones from midnight.
     Omitted times follow stated ones.
@@ -71,10 +75,28 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         sbp = context.sender(CENTRAL_BANK)
-        for at_us, body in sorted(self._steps(context), key=lambda step: step[0]):
+        steps = [*self._steps(context), *self._daily_steps(context)]
+        for at_us, body in sorted(steps, key=lambda step: step[0]):
             if at_us < context.duration_us:
-                task = f"{tx.TYPES[type(body)]} {body.series} {getattr(body, 'number', '')}"
-                yield Submission.of(at_us, sbp, body, task=task)
+                yield Submission.of(at_us, sbp, body, task=_task(body))
+
+    def _daily_steps(self, context: Context) -> Iterator[_Step]:
+        """Yield the PAY_DUE of each governed series, for each day that the scenario opens."""
+        governed = [series for series in context.genesis.series if series.contract]
+        paid_here = [series for series in governed if _payer_of(series, context) == context.index]
+        if not paid_here:
+            return
+        surroundings = surroundings_of(context)
+        for series in paid_here:
+            limits = self._page_sizes(context, series)
+            # The pages follow those of a coupon, and are closer together if a REDEEM would be next.
+            coupon_end_us = self.pay_after + (len(limits) - 1) * self.page_interval
+            room_us = (self.redeem_after - coupon_end_us) // (len(limits) + 1)
+            interval_us = max(1, min(self.page_interval, room_us))
+            for day in range(surroundings.open_days):
+                from_us = surroundings.days.span_us(day)[0] + coupon_end_us
+                for page, limit in enumerate(limits, 1):
+                    yield from_us + page * interval_us, tx.PayDue(series=series.id, limit=limit)
 
     def _steps(self, context: Context) -> list[_Step]:
         """The steps that fall due in the run, each with its retries; ordered by day and series."""
@@ -99,10 +121,12 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
             return [defined for defined in known if defined.series.id in self.series]
         scripted = [id_ for workload in context.workloads for id_ in workload.serviced()]
         pays_new = context.genesis.rules.coupons_of_new_series
+        # With a governed series, this workload may be implied, and must not compete with a script.
+        pays_all = not _has_governed_series(context)
         return [
             defined
             for defined in known
-            if defined.at_us < 0 or (pays_new and defined.series.id not in scripted)
+            if (pays_all and defined.at_us < 0) or (pays_new and defined.series.id not in scripted)
         ]
 
     def _page_sizes(self, context: Context, series: Series) -> list[int | None]:
@@ -130,7 +154,8 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
             yield first_us + page * self.page_interval, replace(body, limit=limit)
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
-        yield from context.role_problems(*ROLES)
+        is_governed = _has_governed_series(context)  # Such a series may have a private issuer.
+        yield from context.role_problems(*(ROLES[:1] if is_governed else ROLES))
         known = context.definitions()
         for index, name in enumerate(self.series):
             if name not in known:
@@ -155,5 +180,25 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
             message = f"the run would have more than {MAX_DAYS} business days"
             yield ScenarioError("", f"{message}: make calendar.day longer or duration shorter")
             return
-        if not self._steps(context):
+        if not (is_governed or self._steps(context)):
             yield ScenarioError("", "no coupon or redemption falls due before the end of the run")
+
+
+def _has_governed_series(context: Context) -> bool:
+    return any(series.contract for series in context.genesis.series)
+
+
+def _payer_of(series: Series, context: Context) -> int:
+    """The index of the workload that sends a governed series' PAY_DUE: the first that covers the
+    series, or else the first ``coupons``."""
+    loads = {n: load for n, load in enumerate(context.workloads) if isinstance(load, Coupons)}
+    covering = (n for n, load in loads.items() if not load.series or series.id in load.series)
+    return next(covering, min(loads))
+
+
+def _task(body: Servicing | tx.PayDue) -> str:
+    """The label of all attempts at one payment. A PAY_DUE has none, since its success on one day
+    says nothing about the payments of another."""
+    if isinstance(body, tx.PayDue):
+        return ""
+    return f"{tx.TYPES[type(body)]} {body.series} {getattr(body, 'number', '')}"

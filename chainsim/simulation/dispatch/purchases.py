@@ -34,7 +34,7 @@ MAX_GRACES: Final = 20
 """How often that wait may be repeated while payments that would cover the price are in flight. The
 limit keeps a slow payer from holding up the steps behind the purchase."""
 
-_COUPONS: Final[list[Key]] = [("type", "COUPON_PAY"), ("type", "REDEEM")]
+_COUPONS: Final[list[Key]] = [("type", "COUPON_PAY"), ("type", "PAY_DUE"), ("type", "REDEEM")]
 """The keys under which coupon and redemption steps are looked up. These steps don't list the
 accounts that they pay, so any of them may fund the buyer."""
 

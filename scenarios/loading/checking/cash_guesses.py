@@ -101,7 +101,7 @@ class _CashUses:
 
     def _record_cash_use(self, at_us: int, body: tx.Body) -> None:
         """Record the accounts that one transaction, sent at ``at_us``, credits and debits."""
-        if isinstance(body, tx.CouponPay | tx.Redeem):
+        if isinstance(body, tx.CouponPay | tx.PayDue | tx.Redeem):
             self._record_holder_credits(at_us, body.series)
         elif isinstance(body, tx.Subscribe):
             self.first_credit_us.setdefault((body.securities_account, body.amount.asset), at_us)

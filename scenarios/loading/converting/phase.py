@@ -20,6 +20,7 @@ from scenarios.loading.converting import lengthening, load_options
 from scenarios.loading.converting.day_guess import DayGuess
 from scenarios.loading.converting.default_timeouts import fit_timeouts
 from scenarios.loading.converting.funded_transfers import with_funded_transfers
+from scenarios.loading.converting.implied_coupons import add_coupons
 from scenarios.loading.converting.implied_end import implied_duration_us
 from scenarios.loading.converting.implied_market import ImpliedMarket
 from scenarios.loading.converting.limits import expand_limits
@@ -143,6 +144,7 @@ def expand_document(
     errors += market.errors
     migration = Migration(read, short)
     migration.state_days(guess, load_base)
+    add_coupons(read)
     if added_days:  # last, so that the other workloads keep their random numbers
         document.setdefault("workload", []).append(added_days)
     if not request.is_stored:

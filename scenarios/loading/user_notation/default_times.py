@@ -86,6 +86,15 @@ def fill_default_times(document: dict[str, Any], hours: str, days: DayGrid) -> N
                 break  # The earlier steps must precede this time, so they can't follow the opening.
 
 
+def times_within(kind: str, day_us: int) -> dict[str, str]:
+    """The default times of a workload, scaled down to a day that is too short for them; otherwise
+    empty."""
+    defaults_us = {name: _default_us(kind, name) for name in FROM_MIDNIGHT[kind]}
+    if max(defaults_us.values()) < day_us:
+        return {}
+    return {name: f"{at_us * day_us // SHORT_DAY_US}us" for name, at_us in defaults_us.items()}
+
+
 def omitted_times(document: dict[str, Any]) -> list[tuple[dict[str, Any], str, str]]:
     """List each time of day that a workload leaves out, although a step precedes it: the workload's
     table, the field of that earlier step, and the omitted field."""
