@@ -11,6 +11,7 @@ The functions yield *objections*: reasons why the ledger should have refused a t
 """
 
 from bisect import insort
+from collections import Counter
 from collections.abc import Iterator
 from datetime import date
 from fractions import Fraction
@@ -135,15 +136,18 @@ class Owing(NamedTuple):
     """The amount of the series that a redemption takes; 0 for an income."""
 
 
-def still_owed(books: Books, security: Security, declared: Declared) -> Iterator[Owing]:
+def still_owed(
+    books: Books, security: Security, declared: Declared, taken: Counter[str]
+) -> Iterator[Owing]:
     """Yield what an unpaid payment owes each account. Until an income is recorded, or a redemption
-    has begun, that is an estimate from the present holdings."""
+    has begun, that is an estimate from the present holdings, less the units ``taken`` from each
+    account by the redemptions that come first."""
     series, number = security.terms.id, declared.coupon_number
     if declared.kind == "income":
         income = security.incomes.get(number)
         if income is None:
             income = coupon_books.snapshot(books, security, number, _today(books))
-            income.rate = Fraction(declared.income)
+            income.held, income.rate = Counter(income.held) - taken, Fraction(declared.income)
         for account, amount in coupon_books.unpaid(books, security, income):
             yield Owing(account, amount, amount, 0)
         return
@@ -151,7 +155,7 @@ def still_owed(books: Books, security: Security, declared: Declared) -> Iterator
     repayment = _repayment(declared)
     for account in security.holders:
         held = books.held(account, series)
-        counted = running.uncounted.get(account, 0) if running else held
+        counted = running.uncounted.get(account, 0) if running else held - taken[account]
         units = _redeemed_units(security, declared, counted)
         if units and not books.is_issuers(security, account):
             discount = books.discounts[account, series] * units // held

@@ -31,6 +31,8 @@ def notable_event_in(block: Block, issued: Mapping[str, int]) -> str:
     for receipt in receipts:
         if receipt.type in MARKET_EVENTS:
             return MARKET_EVENTS[receipt.type]
+        if receipt.type == "PAY_DUE" and receipt.postings:  # On most days it pays nothing.
+            return "a declared payment is made"
     # A posting is a change of one balance. Only transfers between accounts count.
     is_large = any(
         100 * posting.delta > LARGE_PERCENT * issued.get(posting.asset, 0)

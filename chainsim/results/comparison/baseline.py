@@ -225,7 +225,8 @@ class Join:
     def _missing(self, counterpart: Movement, account: str) -> Movement:
         """Makes a void row for a settlement that only the baseline has, such as the coupon of a
         bond that the faults left unsold. A contract's row stays linked to its call."""
-        origin = counterpart.plan.origin if counterpart.is_of_contract else None
+        has_call = counterpart.is_of_contract or counterpart.is_declared
+        origin = counterpart.plan.origin if has_call else None
         row = replace(
             counterpart,
             amounts={account: counterpart.amounts[account]},
@@ -257,6 +258,8 @@ def _keyed_rows(table: SettlementTable) -> Iterator[tuple[Hashable, Row]]:
         name: Hashable = step_key(row.plan.origin) or (row.kind, row.series, row.reference)
         if row.is_of_contract:  # One call may both pay an account and open a debt to it.
             name = (name, row.kind, row.asset, row.debtor)
+        elif row.is_declared:
+            name = (name, row.kind, row.series)
         for account in row.amounts:
             seen[name, account] += 1
             yield (name, account, seen[name, account]), (row, account)

@@ -4,6 +4,9 @@ A transfer states its amount, so it has a row whatever becomes of it. Only a con
 what a call will move. A *missed* call therefore takes its amounts from another table in which the
 same call succeeded: normally that of the *baseline*, the same run without faults. Its deadline,
 outcome and reason are those of a transfer in its place. All figures then treat both alike.
+
+The same goes for the payments that a contract would have *declared*, in a missed call or in the
+opening of a day that never came.
 """
 
 from collections import Counter, defaultdict
@@ -13,8 +16,9 @@ from msgspec.structs import replace
 
 from chainsim.results.comparison.harm import business_key, step_key
 from chainsim.results.history.request_log import RequestRow
-from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.movement import Due, Movement, Plan
 from chainsim.results.tables.settlements.rows.contracts import MissedCall
+from chainsim.results.tables.settlements.rows.intentions import refusal_of
 from chainsim.results.tables.settlements.table import SettlementTable
 
 
@@ -64,6 +68,29 @@ def with_missed_calls(table: SettlementTable, other: SettlementTable) -> Settlem
             origin = steps.get(model.plan.origin.step) if model.plan.origin else None
             rows.append(_unsettled(model, call, origin))
     return replace(table, rows=rows, missed_calls=unknown)
+
+
+def missed_declarations(table: SettlementTable, other: SettlementTable) -> Iterator[Movement]:
+    """Yield an unpaid and unjudged row for each payment that ``other`` declared in a step that has
+    not succeeded in ``table``."""
+    declared = [row for row in other.rows if row.is_declared and row.plan.origin]
+    steps = same_steps(table, other) if declared else {}
+    # A step may have executed although its sender has no result yet.
+    executed = {row.opened_by for row in table.rows if row.is_declared and row.opened_by}
+    for model in declared:
+        origin = steps.get(model.plan.origin.step) if model.plan.origin else None
+        if origin and not origin.succeeded and origin.digest not in executed:
+            yield replace(
+                model,
+                is_binding=False,
+                due=Due(model.due.date),
+                ending=refusal_of(origin),
+                opened_by=b"",
+                paid_by=b"",
+                plan=Plan(origin),
+                blocked_by={},
+                cause=None,
+            )
 
 
 def _debt_key(row: Movement) -> Hashable:

@@ -67,6 +67,7 @@ from nodes.ledger.transactions import (
     BidReveal,
     CouponPay,
     LicenceSet,
+    PayDue,
     Redeem,
 )
 from nodes.ledger.values import details
@@ -298,7 +299,8 @@ class Causes:
         """Maps holders' accounts to the cause of their changed coupon or redemption, if ``pair``
         pays one with the same result code in both runs."""
         body, parts = body_of(pair.step), dict[str, Cause]()
-        if isinstance(body, CouponPay | Redeem) and pair.undisturbed.code == pair.disturbed.code:
+        has_same_code = pair.undisturbed.code == pair.disturbed.code
+        if isinstance(body, CouponPay | PayDue | Redeem) and has_same_code:
             for change in relations.net_difference(pair):
                 if part := self._inherited([relations.holding(owner(change.account), body.series)]):
                     parts[change.account] = part

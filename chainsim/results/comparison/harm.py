@@ -148,6 +148,8 @@ def business_key(row: Movement, position: int) -> Hashable:
     """Identifies a row's business; a row that is a business by itself goes by its ``position``."""
     if row.kind == "debt":  # The faults may change the parts in which it is paid.
         return row.kind, row.reference, row.asset, step_key(row.plan.origin)
+    if row.is_declared and (step := step_key(row.plan.origin)):
+        return row.kind, row.series, step  # The faults may change its number and its due date.
     if row.is_of_contract and (call := step_key(row.plan.origin)):
         return "call", row.asset, call  # The faults may change whom it pays.
     kind = _BUSINESSES.get(row.kind)

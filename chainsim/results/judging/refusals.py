@@ -15,7 +15,10 @@ the scenario. "report" also tolerates the refusals of a script.
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.settlements.rows.daily_payments import stop_code
 from chainsim.results.values.summary import IGNORED, ExpectationLine
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.refusals import refusal
@@ -54,6 +57,8 @@ def refused_steps(
         was_barred |= (result.type, result.code) == ("PARTY_BAR", OK)
         if result.number and result.code != OK:
             refused[result.client, result.number] = result
+        elif code := stop_code(result):  # The issuer made only its earlier payments.
+            refused[result.client, result.number] = replace(result, code=code)
         elif _is_partial(result):
             partial.add((result.client, result.number))
     groups = _unexpected_refusals(expect, submissions, refused, partial)

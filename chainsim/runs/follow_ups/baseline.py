@@ -35,12 +35,18 @@ def undisturbed(scenario: Scenario) -> Scenario:
 
 
 def may_have_stopped_calls(tables: Tables) -> bool:
-    """Whether a call of a contract that was meant to succeed has not, and a fault may be why."""
+    """Whether a step that runs a contract's code was meant to succeed but has not, and a fault may
+    be why. Besides calls, that is the opening of a day on which payments can be declared."""
     starts_us = [fault.from_us for fault in tables.requests.history.faults if fault.began]
     if not starts_us:
         return False
+    table = tables.settlements
+    if any(step.type == "PAY_DUE" for step in table.steps):
+        openings = (step for step in table.steps if step.type == "DAY_OPEN")
+        if any(not step.succeeded and step.due_us < table.until_us for step in openings):
+            return True
     first_fault_us = min(starts_us)
-    rows = (call.row for call in tables.settlements.missed_calls if not call.row.is_void)
+    rows = (call.row for call in table.missed_calls if not call.row.is_void)
     return any(row.ended_us is None or row.ended_us >= first_fault_us for row in rows)
 
 

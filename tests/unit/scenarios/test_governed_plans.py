@@ -87,3 +87,51 @@ def test_random_trades_begin_with_the_first_fixing(workload: str) -> None:
     assert min(trades) >= 8_000_000
     for trade in trades.values():
         assert 1.49 < trade.payment.amount.amount / trade.delivery.amount.amount < 1.51
+
+
+def servicing(lines: str = "", *overrides: str) -> list[tuple[float, str]]:
+    """The time in seconds and the type of each planned step that pays holders."""
+    plan = plan_of(load_text(MARKET + lines, "governed", overrides))
+    types = ("COUPON_PAY", "PAY_DUE", "REDEEM")
+    return [(step.at_us / 10**6, step.type) for step in plan if step.type in types]
+
+
+@pytest.mark.parametrize(
+    ("workloads", "times"),
+    [
+        ("", [4.2, 14.2, 24.2]),
+        ('{ kind = "coupons", pay_after = "3s" }', [3.2, 13.2, 23.2]),
+        ('{ kind = "coupons", page = 1 }', [4.4, 4.6, 14.4, 14.6, 24.4, 24.6]),
+        ('{ kind = "coupons", series = ["NOTE"] }, { kind = "coupons" }', [4.2, 14.2, 24.2]),
+        ('{ kind = "days", start = "1s", count = 2 }', [5.2, 15.2]),
+    ],
+    ids=["implied", "stated", "paged", "twice", "later and fewer days"],
+)
+def test_what_is_due_is_paid_once_on_each_open_day(workloads: str, times: list[float]) -> None:
+    assert servicing(f"workload = [{workloads}]") == [(time, "PAY_DUE") for time in times]
+
+
+@pytest.mark.parametrize(
+    ("overrides", "times"),
+    [
+        (("calendar.day=1s", "duration=2s"), [0.3, 1.3]),
+        (("duration=3s",), []),
+        (  # from Friday to Monday, after the opening
+            ("calendar={ start = 2027-03-05, hours = '09:00-17:00' }", "duration=96h"),
+            [9 * 3600 + 4.2, 81 * 3600 + 4.2],
+        ),
+    ],
+    ids=["short days", "short run", "real days"],
+)
+def test_implied_payments_fit_any_calendar(overrides: tuple[str, ...], times: list[float]) -> None:
+    assert servicing("", *overrides) == [(time, "PAY_DUE") for time in times]
+
+
+def test_declared_payments_come_between_the_last_coupon_and_the_redemption() -> None:
+    terms = "issue_date=2026-03-02", "maturity_date=2027-03-02", "coupon=5"
+    steps = servicing("", *(f"genesis.series[0].{term}" for term in terms))
+    assert steps[1:4] == [(14, "COUPON_PAY"), (14.2, "PAY_DUE"), (18, "REDEEM")]
+
+
+def test_saved_run_gets_no_workload_that_it_lacked() -> None:
+    assert load_text(MARKET, "governed", stored=True).workload == ()

@@ -150,7 +150,7 @@ def _line_and_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
         *(phrase.text for rank, phrase in enumerate(serious) if not _is_in_headline(rank, phrase)),
         "" if "blocked" in topics else with_branch_prefix(summary, wording.blocked(summary.money)),
         "" if "late" in topics else with_branch_prefix(summary, wording.late(summary.money)),
-        with_branch_prefix(summary, still_due_phrase(summary.obligations)),
+        with_branch_prefix(summary, still_due_phrase(summary)),
         with_branch_prefix(summary, wording.delayed(summary.money)),
         *(line.note for line in summary.expectations if line.note),
         *uncounted_wait_notes(summary),

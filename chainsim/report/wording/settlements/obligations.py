@@ -18,6 +18,7 @@ from chainsim.results.values.money.obligations import (
     Obligations,
     Total,
 )
+from chainsim.results.values.summary import RunSummary
 from chainsim.results.wording.changes import cause
 from chainsim.results.wording.settlements import LABELS
 from chainsim.support.text.amounts import amount
@@ -87,7 +88,7 @@ def subject(item: Obligation | Total) -> str:
     if item.kind == "coupon":
         return f"coupon {item.reference} of {item.series}"
     if item.kind == "redemption":
-        return f"redemption of {item.series}"
+        return " ".join(filter(None, ("redemption", item.reference, "of", item.series)))
     if item.kind == "payment":
         several = isinstance(item, Total) and plural(item.count, "queued payment")
         return several or f"payment {item.reference}"
@@ -178,9 +179,14 @@ def compressed_days_note(day_us: int) -> str:
     return f"a business day lasts {seconds(day_us)} (calendar.day), which delays count as 24 h"
 
 
-def still_due_phrase(owed: Obligations) -> str:
+def still_due_phrase(summary: RunSummary) -> str:
     """A phrase on the coupons and redemptions that are due but still open; empty without any."""
-    payable = [total for total in owed.totals if total.outcome == "open" and total.kind in _ISSUERS]
+    owed, today = summary.obligations, summary.clock.date(summary.virtual_time_us)
+    payable = []
+    for total in owed.totals:
+        is_ahead = total.is_declared and today and total.due_date and total.due_date > today
+        if total.outcome == "open" and total.kind in _ISSUERS and not is_ahead:
+            payable.append(total)
     named = ", ".join(_describe_total(owed, total) for total in payable[:MAX_NAMED])
     return named and f"due and not yet paid: {named}"
 

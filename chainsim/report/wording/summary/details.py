@@ -68,7 +68,7 @@ def details(
             yield Row("cause", with_branch_prefix(summary, cause.text))
     for clause in credit_wording.credit_caveats(summary.money, names.party):
         yield Row("credit", with_branch_prefix(summary, clause))
-    yield Row("due", with_branch_prefix(summary, still_due_phrase(summary.obligations)))
+    yield Row("due", with_branch_prefix(summary, still_due_phrase(summary)))
     # Summaries saved by release 0.5.0 or earlier have totals without auctions, so list those here.
     if summary.money.source == "obligations":
         yield from _unsettled_auctions(summary)

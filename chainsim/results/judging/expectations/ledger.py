@@ -197,7 +197,7 @@ def refusals(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     never finished. If there is none, and ``expect.refusals = "named"``, yields one passing line."""
     refused = facts.count("transactions_failed")
     unexpected: list[ExpectationLine] = []
-    if refused:
+    if refused or scenario.contracts:  # A PAY_DUE may succeed although a part of it is refused.
         unexpected += refused_steps(scenario, facts.submissions, facts.results(), facts.requests)
     if scenario.expect.refusals in ("named", "scripts"):
         unexpected += _unfinished_scripts(scenario, facts)

@@ -140,7 +140,8 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     kind: Kind
     series: str = ""
     reference: str = ""
-    """The coupon's number, or the id of the auction, offer, trade, queued payment or contract."""
+    """The coupon's number, or the id of the auction, offer, trade, queued payment or contract. The
+    payments that a contract declares for a series are D1, D2 and so on."""
     debtor: str = ""
     """The account that pays in all rows."""
     creditor: str = ""
@@ -157,6 +158,8 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """False for an obligation that the scenario planned, but that never arose on the ledger."""
     is_of_contract: bool = False
     """Whether a user's contract made the movement. One request can make many of those."""
+    is_declared: bool = False
+    """Whether the contract of a series declared this coupon or redemption, in ``opened_by``."""
     is_urgent: bool = False
     """Whether this is a queued payment that goes before its payer's ordinary ones."""
     due: Due = Due()
@@ -270,7 +273,9 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         if leg := self.goods.legs.get(account):
             return leg
         if self.kind == "redemption":
-            return Leg(account, "", self.series, self.amounts[account] or 0)
+            # Only a declared redemption can pay another amount than the face value that it takes.
+            units = self.goods.quantities.get(account, self.amounts[account] or 0)
+            return Leg(account, "", self.series, units)
         if not (quantity := self.goods.quantities.get(account)):
             return None
         if self.kind == "allotment":

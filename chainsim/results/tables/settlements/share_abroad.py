@@ -14,6 +14,7 @@ from chainsim.results.values.peak_abroad import PeakAbroad
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from nodes.ledger.values.codes import OK
+from nodes.ledger.values.contract_records import PAID_NOTE, DeclaredPage, notes_in
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 from scenarios.values.units import PPM
@@ -57,9 +58,19 @@ class AbroadMeter:
         # A repayment can take several blocks, and its last holder would seem to own everything.
         if receipt.type == "REDEEM" and receipt.code == OK:
             self._repaid.update(asset for asset, _ in receipt.minted)
+        elif receipt.type == "PAY_DUE":
+            self._follow_declared_redemptions(receipt)
         for posting in receipt.postings:
             if posting.asset in securities:
                 self._post(posting.account, posting.asset, posting.delta)
+
+    def _follow_declared_redemptions(self, receipt: Receipt) -> None:
+        """Leave out a series while a redemption has reached only some of its holders."""
+        for page in notes_in(receipt.data, PAID_NOTE, DeclaredPage):
+            if page.declared.kind == "redemption" and page.is_last:
+                self._repaid.discard(page.declared.series)
+            elif page.declared.kind == "redemption":
+                self._repaid.add(page.declared.series)
 
     def peak(self, blocks: int) -> ShareAbroad | None:
         """The peak in a chain of so many ``blocks``. Returns None if no token has an issuer with a

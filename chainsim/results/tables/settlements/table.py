@@ -9,7 +9,7 @@ is *idle* if it stopped early because nothing more would have happened.
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import date
 from functools import cached_property
 from itertools import chain
@@ -34,6 +34,7 @@ from chainsim.results.tables.settlements.rows.attempts import (
     unopened_day_payouts,
 )
 from chainsim.results.tables.settlements.rows.contracts import MissedCall
+from chainsim.results.tables.settlements.rows.daily_payments import DailyPayments
 from chainsim.results.tables.settlements.rows.intentions import Intentions, refusal_of
 from chainsim.results.tables.settlements.rows.planned import (
     Trades,
@@ -271,7 +272,8 @@ class SettlementLog:
             of_contracts = list(
                 linked_to_calls((row for row in accepted if row.is_of_contract), origins)
             )
-            accepted = [row for row in accepted if not row.is_of_contract]
+            of_contracts += self._declared_rows(accepted, origins, DailyPayments(steps, clock))
+            accepted = [row for row in accepted if not (row.is_of_contract or row.is_declared)]
         known = {row.opened_by for row in accepted if row.opened_by}
         others = [step for step in steps if step.digest not in known]
         payouts = (step for step in steps if step.type in ("COUPON_PAY", "REDEEM") and step.code)
@@ -326,6 +328,28 @@ class SettlementLog:
             opening=self._opening,
             closing=books.balances,
         )
+
+    def _declared_rows(
+        self, rows: Sequence[Movement], requests: Mapping[Digest, RequestRow], daily: DailyPayments
+    ) -> Iterator[Movement]:
+        """Yield the declared payments among ``rows``, linked to the ``requests`` that declared them
+        and to the steps that were to pay them."""
+        for row in rows:
+            if row.is_declared:
+                # A payment that an earlier chain declared has no request in this one.
+                request = self.register.declarations.get((row.series, row.reference), b"")
+                yield daily.planned(replace(row, opened_by=request), requests.get(request))
+
+    def with_missed_declarations(
+        self, table: SettlementTable, rows: Iterable[Movement], requests: Requests, *, is_idle: bool
+    ) -> SettlementTable:
+        """Return ``table`` with ``rows``, the payments that another run declared in steps that this
+        one missed. Each has that step as its origin, and is judged like any unpaid one."""
+        deadlines = self._deadlines(requests, is_idle)._replace(clock=table.clock)
+        daily = DailyPayments(table.steps, table.clock)
+        missed = (daily.planned(row, row.plan.origin) for row in rows)
+        judged = map(deadlines.judge, map(self.register.blocking.with_refusal_cause, missed))
+        return replace(table, rows=[*table.rows, *judged])
 
     def _missed_calls(
         self, steps: Sequence[RequestRow], intentions: Intentions, deadlines: Deadlines
@@ -426,7 +450,8 @@ class SettlementLog:
         accepted = self._accepted_rows(requests.end_us, deadlines)
         known = {row.opened_by: row for row in accepted if row.kind != "debt"}
         for row in table.rows:
-            step = None if row.kind == "debt" else row.plan.origin  # No origin pays its own debt.
+            # The step that opens a debt, or declares a payment, doesn't pay it.
+            step = None if row.kind == "debt" or row.is_declared else row.plan.origin
             if row.ending or not step or row.outcome == "unsold":
                 yield row
                 continue

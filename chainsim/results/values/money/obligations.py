@@ -192,6 +192,10 @@ class Delayed(msgspec.Struct, frozen=True, kw_only=True):
     """Set for securities or a commodity that move free of payment; unset up to release 0.18.0."""
 
 
+DECLARED_PREFIX: Final = "D"
+"""Precedes the number of a payment that a contract has declared, in the reference of its rows."""
+
+
 class Total(msgspec.Struct, frozen=True, kw_only=True):
     """The total of the obligations that share an outcome and a subject: one coupon, redemption,
     auction or offer, the trades in one series, or the queued payments in one currency."""
@@ -216,6 +220,11 @@ class Total(msgspec.Struct, frozen=True, kw_only=True):
     last_due_date: datetime.date | None = None
     met_deadlines: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if these rows are ``on-time``, and all had a deadline; unset up to release 0.15.0."""
+
+    @property
+    def is_declared(self) -> bool:
+        """Whether a contract declared this coupon or redemption, which it may do long before."""
+        return self.kind in ("coupon", "redemption") and self.reference.startswith(DECLARED_PREFIX)
 
     @property
     def due_dates(self) -> list[str]:

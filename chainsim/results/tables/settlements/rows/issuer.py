@@ -3,20 +3,28 @@
 Both paid and outstanding ones get rows. ``Books`` is the money checks' copy of the ledger's state.
 Coupons are numbered from 1, and the number 0 stands for the redemption. A row is a ``Movement``,
 and covers one coupon or redemption with the amounts of all its holders.
+
+The contract of a series may *declare* further incomes and redemptions. They get the rows of coupons
+and redemptions, under their ``coupon_number``, and are outstanding from their declaration on.
 """
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import date
 
+from msgspec.structs import replace
 from sortedcontainers import SortedDict
 
 from chainsim.checks.money import coupon_books, taxes
 from chainsim.checks.money.books import Books, Unknown
+from chainsim.checks.money.declared import still_owed
 from chainsim.checks.money.entries import DueCoupon, Income, Security
-from chainsim.results.tables.settlements.movement import Due, Leg, Movement, Payout
+from chainsim.results.tables.settlements.movement import Due, Goods, Leg, Movement, Payout
 from chainsim.results.tables.settlements.rows import deals
-from nodes.ledger.instruments.schedule import CouponDate, redemption_day, schedule
+from chainsim.results.values.money.obligations import DECLARED_PREFIX
+from chainsim.support.text.amounts import unit_of
+from nodes.ledger.instruments.schedule import CouponDate, payment_day, redemption_day, schedule
+from nodes.ledger.values.contract_records import COUPON_NUMBERS, Declared
 from nodes.ledger.values.receipts import Receipt
 
 
@@ -28,16 +36,19 @@ def paid(books: Books, income: Iterable[Income]) -> Iterator[Movement]:
     for number, payments in by_number.items():
         security = books.securities[payments[0].series]
         gross, taxed, retained = Counter[str](), Counter[str](), Counter[str]()
-        cash_accounts = {}
+        units, cash_accounts = Counter[str](), {}
         for payment in payments:
             gross[payment.payee] += payment.gross
+            if payment.units:
+                units[payment.payee] += payment.units
             if payment.tax:
                 taxed[payment.payee] += payment.tax
             if payment.credited != payment.payee:
                 cash_accounts[payment.payee] = payment.credited
                 retained[payment.payee] += payment.retained
         payout = Payout(_tax_account(security), taxed, cash_accounts, retained)
-        yield _obligation(books, security, number, gross, payout)
+        row = _obligation(books, security, number, gross, payout)
+        yield _taking(row, security, units) if row.is_declared else row
 
 
 def written_off_holdings(books: Books, series: str, receipt: Receipt) -> Iterator[Movement]:
@@ -48,28 +59,85 @@ def written_off_holdings(books: Books, series: str, receipt: Receipt) -> Iterato
             yield deals.immediate(books, "burn", Leg(posting.account, "", series, -posting.delta))
 
 
+def unpaid_burns(
+    books: Books, series: str, receipt: Receipt, rows: Iterable[Movement]
+) -> Iterator[Movement]:
+    """Yields the units that a PAY_DUE destroys besides those of its ``rows``: the issuer's own, and
+    those that are redeemed for no cash."""
+    burnt = Counter[str]()
+    for posting in receipt.postings:
+        if posting.asset == series:
+            burnt[posting.account] -= posting.delta
+    for row in rows:
+        burnt.subtract(row.goods.quantities)
+    for account, units in (+burnt).items():
+        yield deals.immediate(books, "burn", Leg(account, "", series, units))
+
+
+def reference_of(declared: Declared) -> str:
+    """The reference of a declared payment's rows, which no coupon's number can equal."""
+    return f"{DECLARED_PREFIX}{declared.number}"
+
+
 def outstanding_payouts(books: Books, today: date) -> Iterator[Movement]:
-    """The coupons and redemptions that are payable by ``today`` and not paid."""
+    """The coupons and redemptions that are payable by ``today`` or declared, and are not paid."""
     for security in books.securities.values():
+        declared = _unpaid_declared(books, security)
         for dates in schedule(security.terms, books.closed):
             if dates.payment_date > today:
                 break
             coupon = security.coupons.get(dates.number) or _unrecorded(books, security, dates)
             if coupon is not None and not coupon.is_over:
-                yield _unpaid(books, security, dates.number, _entitlements(books, security, coupon))
-        if redemption_day(security.terms, books.closed) <= today:
-            yield _unpaid(books, security, 0, _holdings(books, security))
+                owed = _entitlements(books, security, coupon)
+                yield _unpaid(books, security, dates.number, owed, taxable=owed)
+        yield from declared
+        if (day := redemption_day(security.terms, books.closed)) <= today:
+            left = Counter(_holdings(books, security)) - _taken(declared, day)
+            # The taxable income of a redemption at maturity is the discount on the face value.
+            discounts = {account: books.discounts[account, security.terms.id] for account in left}
+            yield _unpaid(books, security, 0, dict(left), discounts)
+
+
+def _unpaid_declared(books: Books, security: Security) -> list[Movement]:
+    """The rows of a series' unpaid declared payments. Each assumes that the redemptions before it
+    are made, so that no unit is owed for twice."""
+    rows: list[Movement] = []
+    for declared in security.unpaid:
+        taken = _taken(rows, declared.record or declared.due)
+        owed = list(still_owed(books, security, declared, taken))
+        gross = {owing.account: owing.gross for owing in owed if owing.gross}
+        taxable = {owing.account: owing.taxable for owing in owed}
+        row = _unpaid(books, security, declared.coupon_number, gross, taxable)
+        units = {owing.account: owing.units for owing in owed if owing.units}
+        rows.append(_taking(row, security, units))
+    return rows
+
+
+def _taken(rows: Iterable[Movement], day: date) -> Counter[str]:
+    """The units of each account that the redemptions among ``rows`` are to take by ``day``."""
+    taken = Counter[str]()
+    for row in rows:
+        if row.due.date and row.due.date <= day:
+            taken.update(row.goods.quantities)
+    return taken
+
+
+def _taking(row: Movement, security: Security, units: Mapping[str, int]) -> Movement:
+    """A declared payment's row with the ``units`` that it redeems, if any."""
+    return replace(row, goods=Goods(units, unit_of(security.terms))) if units else row
 
 
 def _unpaid(
-    books: Books, security: Security, number: int, amounts: Mapping[str, int | None]
+    books: Books,
+    security: Security,
+    number: int,
+    amounts: Mapping[str, int | None],
+    taxable: Mapping[str, int | None],
 ) -> Movement:
     """The row of an unpaid coupon or redemption, with the tax that its payment would withhold."""
     series, taxed, cash_accounts = security.terms, {}, {}
     for account in filter(books.accounts.__contains__, amounts):
-        # The taxable income is the coupon or, at redemption, the discount on the face value.
-        income = amounts[account] if number else books.discounts[account, series.id]
-        if series.tax and income:
+        if series.tax and (income := taxable[account]):
             taxed[account] = taxes.owed(books, series, account, income)
         if (credited := books.paid_into(account)) != account:
             cash_accounts[account] = credited
@@ -81,19 +149,25 @@ def _obligation(
     books: Books, security: Security, number: int, amounts: Mapping[str, int | None], payout: Payout
 ) -> Movement:
     """The row of the coupon with this number or, for 0, of the redemption."""
-    series = security.terms
-    # The payment day under the current calendar, and under that of the genesis. They differ if a
-    # holiday was declared during the run.
-    day, original_day = (
-        schedule(series, closed)[number - 1].payment_date
-        if number
-        else redemption_day(series, closed)
-        for closed in (books.closed, books.genesis.closed)
-    )
+    series, declared = security.terms, security.declared.get(number - COUPON_NUMBERS)
+    # The payment day under the current calendar, and under the one that first gave it. They differ
+    # if a holiday was announced during the run.
+    if declared:
+        day, original_day = payment_day(declared.due, books.closed), declared.due
+        is_coupon, reference = declared.kind == "income", reference_of(declared)
+    else:
+        day, original_day = (
+            schedule(series, closed)[number - 1].payment_date
+            if number
+            else redemption_day(series, closed)
+            for closed in (books.closed, books.genesis.closed)
+        )
+        is_coupon, reference = number > 0, str(number or "")
     return Movement(
-        kind="coupon" if number else "redemption",
+        kind="coupon" if is_coupon else "redemption",
         series=series.id,
-        reference=str(number or ""),
+        reference=reference,
+        is_declared=declared is not None,
         debtor=series.issuer_account,
         amounts=amounts,
         currency=series.currency,

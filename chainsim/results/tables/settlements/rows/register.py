@@ -32,6 +32,7 @@ from consensus.messages import Request
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
 from nodes.ledger.issuance.offer_settlement import lapse_codes
+from nodes.ledger.values.contract_records import DECLARED_NOTE, Declared, notes_in
 from nodes.ledger.values.receipts import NETTING, Receipt
 
 _SETTLED: Final = Ending("settled")
@@ -71,6 +72,9 @@ class Register:
         """The open allotments, keyed by auction and bid number."""
         self._bids: Final[dict[tuple[str, int], Digest]] = {}
         """The request of each bid, keyed by auction and bid number."""
+        self.declarations: Final[dict[tuple[str, str], Digest]] = {}
+        """The request that declared each payment of a contract, by its row's series and
+        reference."""
         if books.genesis.predecessor:
             self._inherit_obligations()
 
@@ -113,6 +117,8 @@ class Register:
         legs_without_row = self.contracts.legs_without_row
         known = len(legs_without_row)
         legs: list[Leg] = []
+        for declared in notes_in(receipt.data, DECLARED_NOTE, Declared):
+            self.declarations[declared.series, issuer.reference_of(declared)] = self._request
         for row in self.contracts.ended_by(receipt, self._request, self._now_us):
             self._end(row, row.ending or _SETTLED)
             for account in row.amounts:
@@ -206,6 +212,24 @@ class Register:
         for row in issuer.written_off_holdings(self._books, body.series, receipt):
             self._end(row)
 
+    def _pay_due(self, receipt: Receipt, body: tx.PayDue) -> None:
+        rows = list(issuer.paid(self._books, self._income(receipt)))
+        for row in rows:
+            self._end(row)
+        self._drop_trades(receipt, body)
+        for id_ in (value for name, value in receipt.data if name == "reduced"):
+            self._reduce_trade(id_)
+        for row in issuer.unpaid_burns(self._books, body.series, receipt, rows):
+            self._end(row)
+
+    def _reduce_trade(self, id_: str) -> None:
+        """Lower the amounts of an open trade, part of whose delivery has been redeemed."""
+        if id_ in self._trades:
+            trade, row = self._trades[id_]
+            rest = replace(trade, face=trade.delivery.amount.amount)
+            reduced = deals.trade(self._books, rest, None)
+            self._trades[id_] = trade, replace(row, amounts=reduced.amounts, goods=reduced.goods)
+
     def _bid(self, _receipt: Receipt, body: tx.Bid | tx.BidReveal) -> None:
         if auction := self._books.auctions.get(body.auction):
             self._bids[body.auction, len(auction.entries)] = self._request
@@ -293,6 +317,7 @@ class Register:
         **dict.fromkeys(tx.types_with_trait("cancels trades"), _drop_trades),
         "DAY_OPEN": _open_day,
         "COUPON_PAY": _pay_holders,
+        "PAY_DUE": _pay_due,
         "REDEEM": _redeem,
         "BID": _bid,
         "BID_REVEAL": _bid,

@@ -1,0 +1,121 @@
+"""The payments that a contract declares are rows of the settlements, like coupons."""
+
+import pytest
+
+import chainsim
+from chainsim.report.wording.settlements.obligations import still_due_phrase
+from chainsim.runs.follow_ups import baseline
+from tests.simulation.contracts.paying_note import called, market
+
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
+
+ON_TUESDAY = "contracts.note.tuesday = 2\n"
+COMPARED = 'expect.beside = "undisturbed"\n'
+TUESDAYS = [("coupon", "D1", "ann", 60_00), ("coupon", "D1", "bob", 20_00)]
+
+
+def outage(length: str = "") -> str:
+    crashes = ", ".join(f'"crash node={node} at=9s {length}"' for node in ("v0", "v1"))
+    return f'faults = [{crashes}]\nexpect.liveness = "ignore"\n'
+
+
+def rows_of(run, *columns):
+    names = columns or ("kind", "reference", "payee", "amount_minor")
+    return [tuple(row[name] for name in names) for row in run.settlements.rows()]
+
+
+def outcomes(run):
+    return set(rows_of(run, "reference", "outcome", "reason"))
+
+
+def test_days_with_nothing_due_leave_no_trace_even_during_a_pause():
+    run = chainsim.run(market('{ at = "2s", halt = "ledger" }'))
+    assert (run.ok, rows_of(run), run.summary.outcome.concerns) == (True, [], ())
+    assert run.figures["transactions_failed"] == 0
+
+
+def test_pages_pay_an_income_with_its_tax_and_a_redemption_at_its_price():
+    redemption = called("redeem(percent=50, price=101)")
+    paged = 'workload = [{ kind = "coupons", page = 1 }]'
+    run = chainsim.run(market(redemption, lines=ON_TUESDAY + paged))
+    assert run.ok
+    assert sorted(rows_of(run, "kind", "amount_minor", "tax_minor", "quantity_minor"), key=str) == [
+        ("burn", 0, 0, 250_00),  # the issuer's own units
+        ("coupon", 20_00, 2_00, 0),
+        ("coupon", 60_00, 6_00, 0),
+        ("redemption", 1_515_00, 0, 1_500_00),
+        ("redemption", 505_00, 0, 500_00),
+    ]
+    assert set(rows_of(run, "outcome")) == {("on-time",)}
+    assert run.figures["obligations_delayed"] == 0
+
+
+def test_a_payment_is_open_from_its_declaration_but_not_reported_as_due():
+    run = chainsim.run(market(called("income(percent=1, days=9)")))
+    assert rows_of(run, "amount_minor", "tax_minor", "outcome") == [
+        (30_00, 3_00, "open"),
+        (10_00, 1_00, "open"),
+    ]
+    assert run.ok
+    assert not still_due_phrase(run.summary)
+
+
+def test_an_issuer_without_cash_defaults_on_each_unit_only_once():
+    second = called("redeem(percent=100, days=2)", "2s")
+    run = chainsim.run(market(called("redeem(percent=80)"), second))
+    assert outcomes(run) == {("D1", "unpaid", "E_FUNDS"), ("D2", "unpaid", "E_FUNDS")}
+    assert (run.ok, run.summary.measured["value_unsettled"].value) == (False, 4_000_00)
+
+
+def test_a_default_after_a_smaller_payment_of_the_same_day_fails_the_run():
+    second = called("redeem(percent=100, days=2)", "2s")
+    run = chainsim.run(market(called("income(percent=1, days=2)"), second))
+    assert outcomes(run) == {("D1", "on-time", ""), ("D2", "unpaid", "E_FUNDS")}
+    assert not run.ok
+
+
+def test_a_payment_that_waits_a_day_for_cash_is_late_from_its_first_attempt():
+    funding = '{ at = "21s", pay = "1000 USD", from = "bob", to = "issuer" }'
+    run = chainsim.run(market(called("redeem(percent=100)"), funding))
+    late = {row for row in rows_of(run, "kind", "outcome", "planned_us") if row[0] == "redemption"}
+    assert late == {("redemption", "late", 14_200_000)}
+
+
+def test_an_outage_is_the_cause_of_a_late_payment():
+    run = chainsim.run(market(lines=ON_TUESDAY + COMPARED + outage("for=12s")))
+    assert (rows_of(run), set(rows_of(run, "outcome", "effect"))) == (TUESDAYS, {("late", "late")})
+    assert run.summary.measured["value_late"].value == 80_00
+    assert [setback.origin for setback in run.summary.money.setbacks] == ["faults"]
+
+
+@pytest.mark.parametrize("expect", ["", COMPARED], ids=["alone", "compared"])
+def test_what_a_day_that_never_opens_would_have_declared_is_unpaid(expect):
+    run = chainsim.run(market(lines=ON_TUESDAY + expect + outage()))
+    assert (rows_of(run), outcomes(run)) == (TUESDAYS, {("D1", "unpaid", "")})
+    assert run.summary.measured["value_unsettled"].value == 80_00
+
+
+def test_a_lost_declaration_is_not_confused_with_the_next_one_of_its_number():
+    lost = called("income(percent=1)", "5s", ", wait = false")
+    faults = 'faults = ["crash node=issuer at=2s"]'
+    run = chainsim.run(market(lost, lines=ON_TUESDAY + COMPARED + faults))
+    assert set(rows_of(run, "amount_minor", "outcome", "effect")) == {
+        (60_00, "on-time", None),
+        (20_00, "on-time", None),
+        (30_00, "unpaid", "lost"),
+        (10_00, "unpaid", "lost"),
+    }
+    assert run.summary.measured["value_failed"].value == 40_00
+
+
+def test_a_fault_that_stops_no_opening_needs_no_run_without_faults(monkeypatch):
+    monkeypatch.setattr(baseline, "run_undisturbed", None)
+    run = chainsim.run(market(lines=ON_TUESDAY + 'faults = ["crash node=v3 at=2s"]'))
+    assert rows_of(run) == TUESDAYS
+
+
+def test_a_trade_that_is_redeemed_in_part_settles_what_is_left_of_it():
+    sale = 'sell = "3000 USD NOTE", from = "ann", to = "bob", for = "2900 USD", settle_at = "T+2"'
+    run = chainsim.run(market(called("redeem(percent=50)"), f'{{ at = "3s", {sale} }}'))
+    assert run.ok
+    assert ("trade", 1_400_00, 1_500_00) in rows_of(run, "kind", "amount_minor", "quantity_minor")
