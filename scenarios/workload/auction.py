@@ -245,7 +245,8 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         return super().rules_needed()
 
     def _dealers(self, context: Context) -> tuple[str, ...]:
-        dealers = tuple(p.id for p in context.genesis.parties if p.role == "dealer")
+        signers = (party for party in context.genesis.parties if not party.contract)
+        dealers = tuple(party.id for party in signers if party.role == "dealer")
         return self.dealers or dealers
 
     def placed_bids(self, context: Context) -> Iterator[tuple[str, tx.Bid]]:

@@ -138,7 +138,7 @@ class _Planner:
         self._closed: Final = context.closed()
         self._outlook: Final = Outlook(context)
         self._definitions: Final = context.definitions()
-        banks = set(_banks(context)) - context.attackers
+        banks = set(_banks(context)) - context.excluded_parties
         if credit.parties is not None:
             banks = set(credit.parties)
         self._owners: Final = {

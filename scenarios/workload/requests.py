@@ -20,11 +20,11 @@ class Requests(Steady, frozen=True, kw_only=True, tag="requests"):
     except validators and parties that a fault makes malicious."""
 
     def _senders(self, context: Context) -> tuple[str, ...]:
-        """The listed senders, or else all parties that are neither validators nor attackers."""
+        """The listed senders, or else all parties but validators and the excluded ones."""
         genesis = context.genesis
         voters = {validator.id for validator in genesis.validators}  # none, in an invalid scenario
-        others = (party.id for party in genesis.parties if party.id not in voters)
-        return self.senders or tuple(id_ for id_ in others if id_ not in context.attackers)
+        excluded = voters | context.excluded_parties
+        return self.senders or tuple(p.id for p in genesis.parties if p.id not in excluded)
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         stream, senders = context.stream("requests"), self._senders(context)

@@ -303,7 +303,7 @@ def traders_of(context: Context) -> list[str]:
     """The parties that have an account, and that the ledger lets trade from the start."""
     genesis = context.genesis
     parties = {party.id: party for party in genesis.parties}
-    owners = {account.owner for account in genesis.accounts} - context.attackers
+    owners = {account.owner for account in genesis.accounts} - context.excluded_parties
     traders = []
     for party in genesis.parties:
         # An investor may trade if its custodian may: a bank (dealer), or a licensed exchange

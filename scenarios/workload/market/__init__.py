@@ -122,4 +122,4 @@ def participants_of(context: Context) -> Participants:
     signers = {id_ for s in scripts for step in s.steps for id_ in (step.from_, *step.cosigners)}
     if any(isinstance(other, Market) for other in others[: context.index]):
         signers = {party.id for party in context.genesis.parties}
-    return Participants(context.genesis, context.attackers | accusers, signers)
+    return Participants(context.genesis, context.excluded_parties | accusers, signers)

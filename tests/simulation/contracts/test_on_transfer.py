@@ -7,6 +7,7 @@ import pytest
 import chainsim
 from chainsim.contracts import Contract
 from consensus.errors import Nondeterminism
+from scenarios.plan.submissions import plan_of
 from tests.simulation.contracts.till import till
 
 TICKETS = count()
@@ -39,6 +40,17 @@ def test_a_contract_without_calls_refuses_one_of_two_transfers():
     run = chainsim.run(governed("NotElm", gift("elm"), gift("fir")))
     assert sorted(run.transactions["code"]) == ["E_CONTRACT", "OK"]
     assert all(check.ok for check in run.summary.checks)
+
+
+def test_workloads_do_not_pick_the_party_of_a_contract():
+    scenario = governed("NotElm")
+    for party in scenario["genesis"]["parties"][-3:]:
+        party["balance"] = ["1m USD"]
+    scenario["genesis"]["parties"][-1]["contract"] = "gate"
+    scenario["workload"] = [{"kind": kind, "rate": "5/s"} for kind in ("transfers", "requests")]
+    submissions = plan_of(chainsim.load(scenario))
+    senders = {submission.party for submission in submissions}
+    assert ("elm" in senders, "fir" in senders) == (True, False)
 
 
 def test_a_hook_that_gives_two_answers_is_blamed():
