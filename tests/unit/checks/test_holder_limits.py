@@ -183,7 +183,7 @@ CASES: dict[str, tuple[Script, Edit, str]] = {
         (limits, "_sells_out", "<= amount", "< amount"),
         REFUSAL,
     ),
-    "a seizure in a holding period": (resales, edited(" and not is_forced", ""), REFUSAL),
+    "a seizure in a holding period": (resales, edited("None and not is_forced", "None"), REFUSAL),
     "a period that never ends": (resales, NEVER_ENDS, REFUSAL),
     "a revived period": (
         resales,
