@@ -31,7 +31,9 @@ CORRUPTIONS = {
     "over, with 4.99 PKR paid": {COUPON: replace(UNPAID, paid=499, paid_on=COUPON_DAY)},
     "no holding was noted": {(kinds.INCOME, PIB.id, "2", "ali/main"): IncomeNote(claims=1)},
     "redeemed, but 200,000,000.00 PKR": {(kinds.REDEEMED, PIB.id): Flag(("sbp",))},
-    "outstanding, backed by 0": {(kinds.SERIES, PIB.id): replace(PIB, metal="gold")},
+    "outstanding, backed by 0": {
+        (kinds.SERIES, PIB.id): replace(PIB, instrument="commodity", metal="gold")
+    },
 }
 
 

@@ -31,6 +31,10 @@ class Gate(Keeper):
     def admit(self, party: str) -> None:
         del self.listed[party]
 
+    @call
+    def issue(self, to: str) -> None:
+        self.mint(bonds(1), to=to)
+
     def on_transfer(self, giver, taker, amount):
         self.require(taker not in self.listed, f"{giver} {taker} {amount}")
 
@@ -79,6 +83,14 @@ def test_a_contracts_own_payment_and_trade_are_blocked():
     hold, funds = market.keep(SELLER, bonds(10)), market.keep("ann", cash(9))
     assert market.pay(hold, bonds(1), "ann") == ("E_CONTRACT", "ann")
     assert market.trade(hold, bonds(10), funds, cash(9)) == ("E_CONTRACT", "ann")
+    assert market.alarms() == {}
+
+
+def test_a_contracts_own_mint_has_no_giver():
+    market = governed("ann")
+    receipt = market.call("mof", "keeper.issue", cosigners=["sbp"], to="ann")
+    assert (receipt.code, receipt.detail) == ("E_CONTRACT", f"None ann 1,000,000.00 {BOND}")
+    assert market.call("mof", "keeper.issue", cosigners=["sbp"], to="ali").code == "OK"
     assert market.alarms() == {}
 
 
