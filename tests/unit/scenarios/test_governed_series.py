@@ -47,5 +47,6 @@ def test_unknown_contract_is_an_error_with_a_hint() -> None:
 
 
 def test_older_rules_refuse_a_named_contract() -> None:
+    # Old version: rules 13 are the last without governed series.
     found = problems(MARKET.replace("[genesis]", "[genesis]\nrules_version = 13"))
     assert found["genesis.series[0].contract"] == "this needs rules version 14"
