@@ -59,9 +59,9 @@ def vetoed_allotments(step: AuditStep, series: Series) -> set[str]:
     if not series.contract:
         return set()
     return {
-        name.removeprefix("limit.")
-        for name, note in step.receipt.data
-        if name.startswith("limit.") and note.startswith("E_CONTRACT ")
+        name.removeprefix("veto.")
+        for name, contract in step.receipt.data
+        if name.startswith("veto.") and contract == series.contract
     }
 
 
