@@ -1,1 +1,1 @@
-"""Contracts to copy: an order book, a repo, and a transfer with a fee."""
+"""Contracts to copy: markets and services, and instruments that govern a series."""

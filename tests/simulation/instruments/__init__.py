@@ -1,0 +1,1 @@
+"""Business from public pilots, written as contracts that read the ledger or govern a series."""
