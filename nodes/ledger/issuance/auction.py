@@ -23,6 +23,7 @@ from msgspec.structs import replace
 from nodes.ledger.compliance.conditions import (
     check_denomination,
     check_has_no_contract,
+    check_not_private,
     verified_account,
 )
 from nodes.ledger.compliance.halts import check_not_halted
@@ -47,7 +48,7 @@ from nodes.ledger.issuance.auction_book import (
     offers,
     series_of,
 )
-from nodes.ledger.issuance.series import check_backing, check_not_private
+from nodes.ledger.issuance.series import check_backing
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.store.kinds import AUCTION, BID_REFERENCE, NON_COMPETITIVE
 from nodes.ledger.values import details

@@ -7,7 +7,7 @@ from nodes.ledger.contracts import supply
 from nodes.ledger.execution import Ledger
 from nodes.ledger.issuance import minting
 from tests.mutants.edits import Edit, dropped_guard, table
-from tests.unit.ledger.contracts.test_supply import CASES
+from tests.unit.ledger.contracts.minting import CASES
 
 
 def mint(right: str, wrong: str = "(") -> Edit:

@@ -14,7 +14,7 @@ from chainsim.dashboard.panels.market.boxes import small_chart
 from chainsim.dashboard.panels.rows import length_of
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
-from tests.simulation.contracts import test_tokens
+from tests.simulation.contracts import tokens as fund
 from tests.unit.dashboard.support import (
     EVENING,
     FAST,
@@ -151,7 +151,7 @@ def test_prices_and_values_are_those_of_the_stored_programme_also_after_a_rewind
 
 
 def test_a_fund_is_listed_but_not_compared_with_the_cap() -> None:
-    scenario = load_text(test_tokens.MARKET.replace("STEPS", test_tokens.STEPS))
+    scenario = load_text(fund.MARKET.replace("STEPS", fund.STEPS))
     tokens = box(screen(market(scenario, 6 * SECOND_US), 160, 48), "tokens")
     assert any(line.startswith("GOLD-FUND 150.00 102 units 15,225 USD") for line in tokens)
     assert "programme's market value 7,000 USD" in tokens
