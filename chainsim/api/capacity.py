@@ -1,8 +1,8 @@
 """Finds the highest load that a network sustains, for ``run --limit`` and ``chainsim.capacity``.
 
 The search varies one setting, such as a rate, until a *limit*, such as a bound on latency, just
-holds. A *trial* is a run with one value, and a ``Point`` holds its setting. Each
-seed is searched separately; this module runs those searches, and words their conclusion.
+holds. A *trial* is a run with one value, and a ``Point`` holds its setting. Each seed is searched
+separately; this module runs those searches, and words their conclusion.
 
 A value passes only if the network also keeps up, so that no backlog grows. Unless a *burst* is
 asked for, a trial's load may be made longer than the scenario says to find that out. Some networks

@@ -82,11 +82,10 @@ def as_json(
         for row in rows
     ]
     runs = [{"point": row.point, **asdict(row), "rising": sorted(row.rising)} for row in rows]
-    for run in runs:
-        del run["settings"]  # ``point`` has them as text
     for run, cells in zip(runs, extra, strict=False):
         run.update(cells)
     for run, row in zip(runs, rows, strict=True):
+        del run["settings"]  # ``point`` has them as text
         run["figures"] = {name: value for name in METRICS if (value := row.value(name)) is not None}
     if answer is None:
         return {"runs": runs}

@@ -1,8 +1,8 @@
 """Turns each run of ``run --vary`` or ``chainsim.vary`` into cells, for CSV, JSON and tables.
 
-A cell is a heading with a value. A ``RunRow`` has one run's varied settings and
-figures. Amounts are in minor units, such as cents. A *screened* row is a quick estimate, from a run
-of the market without consensus. The manual is generated from the lists in the docstrings here.
+A cell is a heading with a value. A ``RunRow`` has one run's varied settings and figures. Amounts
+are in minor units, such as cents. A *screened* row is a quick estimate, from a run of the market
+without consensus. The manual is generated from the lists in the docstrings here.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

@@ -190,11 +190,9 @@ def load_tables(
     ``is_brief``, one with the other figures. Any ``extra`` columns replace "keeps up"."""
     groups = list(group_by_point(rows).values())
     settings, others = _columns(rows, width, ())
-    paths = (setting.path for setting in rows[0].settings)
+    varied = zip(rows[0].settings, settings, strict=True)
     # The column of a varied rate is replaced by the rate that was offered.
-    settings = [
-        column for path, column in zip(paths, settings, strict=True) if not path.endswith("].rate")
-    ]
+    settings = [column for setting, column in varied if not setting.path.endswith("].rate")]
     loads = [[run.load for run in runs if run.load] for runs in groups]
     offered = (rate(group[0].offered_per_hour) if group else "-" for group in loads)
     settings.append(("offered", *offered))

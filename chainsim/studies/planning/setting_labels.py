@@ -4,15 +4,11 @@ A ``Point`` is one combination of settings. For example,
 ``faults=[{kind="crash",node="v1",at="5s"}]`` gets the heading "faults" and the label "crash v1".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from chainsim.studies.planning.variation import Point
 from scenarios.syntax.overrides import parse_value
-
-if TYPE_CHECKING:
-    from chainsim.studies.planning.variation import Point
 
 
 def headings(point: Point) -> list[str]:

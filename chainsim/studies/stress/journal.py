@@ -17,21 +17,19 @@ from msgspec.structs import asdict
 
 from chainsim._version import __version__
 from chainsim.explore.sweep.journal_file import NAME, JournalFile
-from chainsim.studies.planning.variation import Point, RunRow
+from chainsim.studies.planning.variation import Point, RunRow, texts_of
 from chainsim.studies.stress.outages.planned import Target
 from chainsim.studies.stress.outages.variants import Variants
 from chainsim.support.exit_codes import writing
 from chainsim.support.text.quantities import plural
 from chainsim.users_protocols.external.protocol_code import UNKNOWN, running_digest
 from scenarios.loader import resolved_toml
-from scenarios.syntax.overrides import parse_setting
 from scenarios.user_code.users_code import users_code, users_code_of_all
 
+Texts = tuple[str, ...]
 FORMAT: Final = 1
 STARTS: Final = "starts.jsonl"
 """The file beside the journal that keeps the results of the search."""
-Texts = tuple[str, ...]
-"""Settings as they are stored."""
 
 
 class StoredRow(RunRow, frozen=True, kw_only=True):
@@ -78,7 +76,7 @@ class Journal:
         # If the digest of some code is unknown, that code may have changed, so nothing is reused.
         resume = resume and UNKNOWN not in code.values()
         header = _Header(FORMAT, __version__, _inputs_digest(variants, code))
-        self._rows: Final[dict[tuple[Point, int, bool], RunRow]] = {}
+        self._rows: Final[dict[tuple[Texts, int, bool], StoredRow]] = {}
         """The saved rows by (point, seed, whether screened)."""
         self._searches: Final[dict[tuple[Texts, int, tuple[Target, ...]], Searched]] = {}
         with writing(folder):
@@ -87,10 +85,8 @@ class Journal:
             self._starts: Final = JournalFile(self.folder, STARTS)
             is_begun = self._file.header(_Header) == header
             if resume and is_begun:
-                for stored in self._file.entries(StoredRow):
-                    point = tuple(map(parse_setting, stored.settings))
-                    row = _as_kind(RunRow, stored, point)
-                    self._rows[point, row.seed, row.is_screened] = row
+                for row in self._file.entries(StoredRow):
+                    self._rows[row.settings, row.seed, row.is_screened] = row
                 self._file.resume()
             else:
                 self._file.restart(header)
@@ -116,7 +112,8 @@ class Journal:
 
     def row(self, point: Point, seed: int, *, is_screened: bool) -> RunRow | None:
         """The row of an earlier attempt, if there is one."""
-        return self._rows.get((point, seed, is_screened))
+        stored = self._rows.get((texts_of(point), seed, is_screened))
+        return None if stored is None else _as_kind(RunRow, stored, point)
 
     def add(self, row: RunRow) -> None:
         self._file.append(_as_kind(StoredRow, row, row.point))

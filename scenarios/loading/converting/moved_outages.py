@@ -15,15 +15,13 @@ from scenarios.loading.cross_field_rules.rules import outage_problems
 from scenarios.plan.selectors import with_owners_resolved
 from scenarios.plan.timetable import timetable_of
 from scenarios.schema import Scenario
-from scenarios.syntax import overrides
 from scenarios.syntax.conversion import Converter
+from scenarios.syntax.overrides import Setting, parse_path, parse_value
 from scenarios.syntax.toml_writer import to_document
 from scenarios.values.units import parse_moment, show_duration
 
 
-def with_moved_outages(
-    scenario: Scenario, settings: Sequence[overrides.Setting]
-) -> Scenario | None:
+def with_moved_outages(scenario: Scenario, settings: Sequence[Setting]) -> Scenario | None:
     """Apply overrides of the faults' ``node``, ``nodes``, ``at`` and ``for`` to a scenario.
 
     Returns None if the caller must load the file in full instead, which also reports any errors.
@@ -34,13 +32,13 @@ def with_moved_outages(
         return None
     tables = [to_document(fault, brief=True) for fault in scenario.faults]
     for setting in settings:
-        match overrides.parse_path(setting.path):
+        match parse_path(setting.path):
             case "faults", int(index), "node" | "nodes" | "at" | "for" as field:
                 if field.startswith("node"):
                     # Loading may have turned `node`, if it named an owner, into `nodes`.
                     tables[index].pop("node", None)
                     tables[index].pop("nodes", None)
-                tables[index][field] = overrides.parse_value(setting.value)
+                tables[index][field] = parse_value(setting.value)
             case _:
                 return None
     timetable = timetable_of(scenario, drawn=False)

@@ -56,13 +56,12 @@ def plot_liquidity(figure: Figure, rows: Sequence[RunRow]) -> None:
 
 def _curves(rows: Sequence[RunRow]) -> tuple[str, Curves]:
     """The label of the horizontal axis, and the curves along it."""
-    paths = [setting.path for setting in rows[0].settings]
     # The first varied setting that has an entry in ``AXES`` becomes the horizontal axis.
     index, (label, percent) = next(
         (index, axis)
         for ending, axis in AXES.items()
-        for index, path in enumerate(paths)
-        if path.endswith(ending)
+        for index, setting in enumerate(rows[0].settings)
+        if setting.path.endswith(ending)
     )
     points = group_by_point(rows)
     curves: Curves = defaultdict(dict)

@@ -115,10 +115,10 @@ class Analysis:
         key = outage.point, outage.seed
         return next(row for row in self.ranking.rows if (row.point, row.seed) == key)
 
-    def clock(self, point: Point) -> Clock:
-        market = market_settings(point)
+    def clock(self, row: RunRow) -> Clock:
+        market = market_settings(row.settings)
         if market not in self._clocks:
-            self._clocks[market] = clock_of(self.scenarios[point])
+            self._clocks[market] = clock_of(self.scenarios[row.settings])
         return self._clocks[market]
 
     def start_us(self, row: RunRow) -> int:
@@ -130,7 +130,7 @@ class Analysis:
         start = self._start(row)
         when = self._cases[row.settings].start
         if start:
-            when = self.clock(row.settings).time(self.start_us(row))
+            when = self.clock(row).time(self.start_us(row))
             if self._scope.days > 1:
                 when = f"{start:%a} {start.day} {start:%b} {when}"
         if self._scope.samples > 1:
@@ -174,7 +174,7 @@ class Analysis:
         fault = self._varied_fault(row)
         if fault is None or fault.when is not None:
             return None
-        return self.clock(row.settings).moment(fault.at or 0)
+        return self.clock(row).moment(fault.at or 0)
 
     def target(self, row: RunRow) -> str:
         """The name of a run's target: from the varied settings, or else from its fault."""
@@ -218,7 +218,7 @@ class Analysis:
             length_us=lengths_us.pop() if is_uniform else None,
             moves_outage=all(targets) or bool(ranking.outage(rows[0]).starts),
             hours=str(hours) if hours else None,
-            has_real_days=self.clock(rows[0].settings).is_real,
+            has_real_days=self.clock(rows[0]).is_real,
             pairs=pairs,
             has_software=has_software,
             hits_standbys=has_standbys and any(outage.sites for outage in ranking.outages.values()),
@@ -330,7 +330,7 @@ class Analysis:
         overrun = row.money.overrun(asset)
         assert overrun is not None
         late_us = round_to_minutes(overrun.late_us) * MINUTE_US
-        finish = self.clock(row.settings).moment(overrun.close_us + late_us)
+        finish = self.clock(row).moment(overrun.close_us + late_us)
         if finish is None:  # a compressed day has no clock times
             return None
         return LateFinish(

@@ -83,11 +83,6 @@ def other_settings(ranking: Ranking) -> dict[int, str]:
     return {place: name(path) for place, path in enumerate(paths) if not is_outage_setting(path)}
 
 
-def start_index(point: Point) -> int | None:
-    """The position of the first setting that is a fault's start; None if there is none."""
-    return next((n for n, setting in enumerate(point) if chosen_by(setting.path) == "start"), None)
-
-
 def is_outage_setting(path: str) -> bool:
     """Whether a setting is the target or the start of a fault."""
     return chosen_by(path) in ("target", "start")
@@ -113,7 +108,8 @@ class CaseLabels(NamedTuple):
 def labels_by_point(ranking: Ranking) -> dict[Point, CaseLabels]:
     """The labels of each combination, in the order of the user's values."""
     first, others = ranking.rows[0].settings, other_settings(ranking)
-    index = start_index(first)
+    starts = (n for n, setting in enumerate(first) if chosen_by(setting.path) == "start")
+    index = next(starts, None)
     # A single further setting is named by a bare noun, and several by their full names.
     nouns = others if len(others) > 1 else {n: noun(first[n].path) for n in others}
 

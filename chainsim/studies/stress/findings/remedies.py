@@ -9,8 +9,8 @@ The verdict rests on total harm, which includes what fails even without an outag
 harm that an outage adds would favour a market in which so much fails anyway that little is left to
 lose. The two parts are also judged separately, but only to explain where a difference comes from.
 
-A ``Point`` is the tuple of overrides that defines a run or a setting. A *screened*
-run is a quick estimate, made without simulating consensus.
+A ``Point`` is the tuple of overrides that defines a run or a setting. A *screened* run is a quick
+estimate, made without simulating consensus.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

@@ -103,9 +103,8 @@ class TargetGrid:
         # If there are too many start times, neighbouring ones share a column.
         starts_us = sorted({at_us for at_us, _ in common})
         starts_per_column = ceil(len(starts_us) / MAX_COLUMNS) or 1
-        self.headings: Final = list(
-            map(analysis.clock(analysis.row(worst).settings).time, starts_us[::starts_per_column])
-        )
+        clock = analysis.clock(analysis.row(worst))
+        self.headings: Final = list(map(clock.time, starts_us[::starts_per_column]))
         column_of = {at_us: place // starts_per_column for place, at_us in enumerate(starts_us)}
         columns: dict[str, list[list[Outage]]] = {
             outage.target: [[] for _ in self.headings] for outage in section.targets

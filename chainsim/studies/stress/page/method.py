@@ -3,8 +3,8 @@
 A stress test takes down one *target* (an institution or a city) at a time, and tries many *starts*
 (times at which the outage begins). Most outages are only *screened*, that is, estimated without
 consensus. A *remedy* is a changed setting that the test compares with the original. Value is *held
-up* while it waits because of the outage. A ``Point`` is the tuple of settings that defines one
-run. The page's first *sheet* has the findings; details follow.
+up* while it waits because of the outage. A ``Point`` is the tuple of settings that defines one run.
+The page's first *sheet* has the findings; details follow.
 """
 
 from collections import Counter

@@ -113,7 +113,7 @@ def _sheet(analysis: Analysis, wording: Wording) -> Sheet:
     curve = Markup()
     row = analysis.row(outage)
     if story := row.money.story:
-        clock = analysis.clock(row.settings)
+        clock = analysis.clock(row)
         when = ", before the change" if analysis.findings.remedies else ""
         curve = curve_figure(story.money, section.asset, clock, f"{outage.target} down{when}")
     lines = GRID_LINES_BELOW_REMEDIES if analysis.findings.remedies else GRID_LINES
