@@ -38,7 +38,8 @@ def gift(to):
 
 def test_a_contract_without_calls_refuses_one_of_two_transfers():
     run = chainsim.run(governed("NotElm", gift("elm"), gift("fir")))
-    assert sorted(run.transactions["code"]) == ["E_CONTRACT", "OK"]
+    outcomes = zip(run.transactions["type"], run.transactions["code"], strict=True)
+    assert sorted(code for type_, code in outcomes if type_ == "TRANSFER") == ["E_CONTRACT", "OK"]
     assert all(check.ok for check in run.summary.checks)
 
 
