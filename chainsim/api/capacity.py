@@ -29,7 +29,6 @@ from chainsim.studies.stress.runs import seeded
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.stopping import POLL_S, Abandoned, checkpoint, is_interrupted, time_limit
 from chainsim.support.text.quantities import format_rate, long_duration, rounded_us, seconds
-from scenarios.loading.reading.by_hand import SEARCH
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.syntax.overrides import setting_of
@@ -61,7 +60,7 @@ def search_capacity(
 ) -> Capacity:
     """Finds the highest value of the setting ``path``, between ``ends``, that meets ``limits``.
 
-    ``load`` builds the scenario from a seed (None for the scenario's own) and overrides. After
+    ``load`` loads for ``Purpose.SEARCH``, with a seed (None: the scenario's own) and a point. After
     ``limit_s`` seconds, the result has only the bounds so far. The safety margin may put the result
     below the lower end. With ``has_size_limit``, it refuses to run a load of over a million
     requests. Raises ``Refused`` or ``SearchInterrupted``.
@@ -70,8 +69,7 @@ def search_capacity(
         number = Bisection(*ends).number
     except ValueError as error:
         raise Refused(str(error)) from None
-    fixed = (setting_of(SEARCH, ""),)
-    first, _ = (load(None, (setting_of(path, end), *fixed)) for end in ends)  # validates both ends
+    first, _ = (load(None, (setting_of(path, end),)) for end in ends)  # validates both ends
     try:
         bound = parse_limit(limits[-1], *limits[:-1], scenario=first)
     except ValueError as error:
@@ -81,7 +79,7 @@ def search_capacity(
 
     def load_and_say(seed: int, point: Point) -> Scenario:
         progress(f"seed {seed}: {point[0].text}")
-        return load(seed, (*point, *fixed))
+        return load(seed, point)
 
     searches: dict[int, CapacitySearch] = {}
     for scenario in seeded(first, seeds):

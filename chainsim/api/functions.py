@@ -17,10 +17,10 @@ from chainsim.api import exploring, loading
 from chainsim.api.arguments import (
     MAX_JOBS,
     MAX_VARIED_SEEDS,
+    changes_of,
     duration_us,
     issue_loader_warnings,
     load_with_warnings,
-    overrides_of,
     time_limit_s,
     whole_number,
 )
@@ -34,7 +34,7 @@ from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
 from chainsim.api.values import Settings, as_text, plain
 from chainsim.explore.sweep.executors import require_importable
 from chainsim.results.storage import run_folder
-from chainsim.studies.planning.variation import Point, texts_of
+from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.confirmation import ScreenedRuns
 from chainsim.studies.stress.findings.notes import unchecked_runs_note
 from chainsim.studies.stress.outages.ranges import is_range
@@ -44,9 +44,9 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import public_function
 from chainsim.users_protocols.external import commands
 from scenarios.files.summary import FileSummary
-from scenarios.loading.reading.by_hand import SWEEP
 from scenarios.schema import Scenario
 from scenarios.support import shell
+from scenarios.syntax.changes import Purpose
 from scenarios.syntax.overrides import Setting, setting_of
 
 __all__ = ["attack", "load", "open_run", "run", "stress", "sweep", "vary"]
@@ -88,10 +88,10 @@ def vary(
     )
     varied = {path: _choices_by_text(path, choices) for path, choices in values.items()}
     given = _given_values(varied)
-    fixed, read = overrides_of(settings, protocol, validators, faults), list[FileSummary | str]()
+    fixed, read = changes_of(settings, protocol, validators, faults), list[FileSummary | str]()
 
     def load(point: Point) -> Scenario:
-        changes = (*fixed, *texts_of(point))
+        changes = fixed.with_settings(point)
         return loading.load(
             scenario, changes, seed, command=command, to_run=True, report=read.append
         )
@@ -101,7 +101,7 @@ def vary(
             return Variation(runs.rows, given)
         name = loading.argument_for(scenario)
         start, is_seeded = f"chainsim run {shell.quote_path(name)}", seed is not None or seeds > 1
-        repeat = partial(variants.command, start, fixed, seeded=is_seeded)
+        repeat = partial(variants.command, start, fixed.with_settings, seeded=is_seeded)
         ranking = runs.ranking(asks_screening=screen)
         if gap := unchecked_runs_note(ranking):
             issue_loader_warnings([gap])
@@ -165,12 +165,14 @@ def attack(
     """
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     members = [who] if isinstance(who, str) else list(map(str, who))
-    changes = overrides_of(settings, protocol, validators)
+    changes = changes_of(settings, protocol, validators)
+    with commands.temporary_permissions():
+        loaded, _ = load_with_warnings(scenario, changes, None, None, to_run=False)
     job = AttackJob(
-        load(scenario, changes),
+        loaded,
         members,
         Path(out),
-        lambda more: loading.load(scenario, (*changes, more)),
+        lambda more: loading.load(scenario, changes.with_settings([more])),
     )
     if warning := job.long_run_warning():
         issue_loader_warnings([warning])
@@ -211,7 +213,7 @@ def stress(
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     varied = {path: _choices_by_text(path, choices) for path, choices in (vary or {}).items()}
     given = _given_values(varied)
-    overrides = overrides_of(settings, protocol, validators)
+    overrides = changes_of(settings, protocol, validators)
     texts = [(path, list(choices)) for path, choices in varied.items()]
     options = Options(
         scenario=loading.argument_for(scenario),
@@ -291,8 +293,8 @@ def sweep(
         out=Path(out),
     )
     with commands.temporary_permissions():
-        changes = [*overrides_of(settings, protocol, None), f"{SWEEP}="]
-        base, _ = load_with_warnings(scenario, changes, None, command)
+        changes = changes_of(settings, protocol, None)
+        base, _ = load_with_warnings(scenario, changes, None, command, purpose=Purpose.SWEEP)
         [(_, report)] = exploring.explore([({}, base)], plan, Observer())
     return Sweep(report)
 

@@ -5,7 +5,7 @@ alone must never start one, so such a scenario runs only if the user names the c
 """
 
 import os
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from pathlib import Path
@@ -24,9 +24,8 @@ from consensus.declaring.lookup import without_users_code
 from scenarios import loader
 from scenarios.errors import ScenarioErrors
 from scenarios.files.summary import Report
-from scenarios.loading.reading.by_hand import as_texts
 from scenarios.schema import Scenario
-from scenarios.syntax.changes import Overrides
+from scenarios.syntax.changes import Changes, Overrides, Purpose
 from scenarios.syntax.toml_writer import to_toml
 from scenarios.user_code.users_code import withheld_code
 
@@ -42,6 +41,7 @@ def load(
     overrides: Overrides = (),
     seed: int | None = None,
     *,
+    purpose: Purpose = Purpose.RUN,
     command: str | None = None,
     to_run: bool = False,
     is_watched: bool = False,
@@ -58,16 +58,18 @@ def load(
     - ``is_watched`` allows any duration, because the user watches the run and can end it.
     - ``report`` receives a summary of each data file, and warnings.
     - ``stored`` says that the file is the scenario saved in a run's folder.
-    - ``new_network`` and ``on_migration`` are those of ``scenarios.loader.load``.
+    - ``purpose``, ``new_network`` and ``on_migration`` are those of ``scenarios.loader.load``.
     """
-    command_setting = [] if command is None else [commands.setting(command)]
+    command_setting = Changes.of([] if command is None else [commands.setting(command)]).settings
+    changes = Changes.of(overrides)
+    settings = (*command_setting, *commands.resolved(changes.all_settings()))
     to_end = to_run and not is_watched
     try:
-        changes = [*command_setting, *commands.resolved(as_texts(overrides))]
         scenario = _load_source(
             source,
             stored=stored,
-            overrides=changes,
+            overrides=msgspec.structs.replace(changes, protocol=None, settings=settings),
+            purpose=purpose,
             seed=seed,
             report=report,
             to_end=to_end,
@@ -163,12 +165,12 @@ def adapt_for_full_runs(scenario: Scenario, say: Callable[[str], None]) -> Scena
     return load(network)
 
 
-def copy_input_files(folder: Path, source: Source, overrides: Iterable[str]) -> None:
+def copy_input_files(folder: Path, source: Source, changes: Changes) -> None:
     """Copies a scenario file's data files into a run folder, for reference. Raises ``OSError``."""
     from chainsim.results.storage.inputs import keep_inputs
 
     if argument := argument_for(source):
-        keep_inputs(folder, loader.data_files_of(argument, overrides))
+        keep_inputs(folder, loader.data_files_of(argument, changes))
 
 
 def scenario_files(source: Source) -> list[Path]:

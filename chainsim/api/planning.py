@@ -13,8 +13,8 @@ from chainsim.api import loading
 from chainsim.api.arguments import (
     MAX_JOBS,
     MAX_VARIED_SEEDS,
+    changes_of,
     load_with_warnings,
-    overrides_of,
     time_limit_s,
     whole_number,
 )
@@ -29,6 +29,7 @@ from chainsim.support.text.hints import public_function
 from chainsim.support.user_warnings import warn_of_scenario
 from chainsim.users_protocols.external import commands
 from scenarios.schema import Scenario
+from scenarios.syntax.changes import Purpose
 
 
 @public_function
@@ -60,7 +61,7 @@ def seats(
     )
     with commands.temporary_permissions(), loading.guard_if_stored(scenario, trusted_code):
         loaded, _ = load_with_warnings(
-            scenario, overrides_of(settings, protocol, validators), None, command, to_run=False
+            scenario, changes_of(settings, protocol, validators), None, command, to_run=False
         )
         result = Seats(loaded, *changes)
     for warning in result.warnings:
@@ -94,7 +95,7 @@ def costs(
     volume = None if trades is None else f"{trades}{unit}"
     with commands.temporary_permissions(), loading.guard_if_stored(scenario, trusted_code):
         loaded, _ = load_with_warnings(
-            scenario, overrides_of(settings, protocol, validators), None, command
+            scenario, changes_of(settings, protocol, validators), None, command
         )
         loaded = loading.adapt_for_full_runs(loaded, warn_of_scenario)
         source = f"the scenario {loaded.name}"
@@ -135,17 +136,24 @@ def capacity(
     seeds = whole_number("seeds", seeds, MAX_VARIED_SEEDS)
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     fixed, ends = (
-        overrides_of(settings, protocol, validators, faults),
+        changes_of(settings, protocol, validators, faults),
         (as_text(low, path), as_text(high, path)),
     )
 
     def load(trial_seed: int | None, point: Point) -> Scenario:
         chosen = seed if trial_seed is None else trial_seed
-        return loading.load(scenario, (*fixed, *point), chosen, command=command, to_run=True)
+        return loading.load(
+            scenario,
+            fixed.with_settings(point),
+            chosen,
+            purpose=Purpose.SEARCH,
+            command=command,
+            to_run=True,
+        )
 
     with commands.temporary_permissions():
         # Load once here, so that warnings are issued once and not for every trial.
-        load_with_warnings(scenario, (*fixed, f"{path}={ends[0]}"), seed, command)
+        load_with_warnings(scenario, fixed.with_settings([f"{path}={ends[0]}"]), seed, command)
         return search_capacity(
             load,
             path,

@@ -17,13 +17,10 @@ from typing import get_args
 import msgspec
 
 from chainsim.api import loading
-from chainsim.api.arguments import (
-    load_with_warnings,
-    overrides_of,
-)
+from chainsim.api.arguments import changes_of, load_with_warnings
 from chainsim.api.loading import Source
 from chainsim.api.run_outcome import Run
-from chainsim.api.values import Settings, as_text
+from chainsim.api.values import Settings
 from chainsim.results.storage import run_folder
 from chainsim.runs.folder_writing.recorded import RunFailed, record, record_steps
 from chainsim.support.exit_codes import Refused
@@ -33,8 +30,8 @@ from chainsim.users_protocols.external import commands
 from consensus.declaring.lookup import without_users_code
 from scenarios.errors import did_you_mean
 from scenarios.files.summary import FileSummary
-from scenarios.loading.reading.by_hand import DURATION, RATE, SANDBOX
 from scenarios.schema import Scenario
+from scenarios.syntax.changes import SANDBOX
 
 
 @public_function
@@ -70,7 +67,7 @@ def load(
     with commands.temporary_permissions():
         return load_with_warnings(
             scenario,
-            overrides_of(settings, protocol, validators, faults),
+            changes_of(settings, protocol, validators, faults),
             seed,
             command,
             to_run=False,
@@ -88,26 +85,26 @@ def run(
     command: str | None = None,
     rate: float | str | None = None,
     duration: str | timedelta | None = None,
+    stages: str | Iterable[str] = (),
     protocol: str | type | None = None,
     validators: int | None = None,
     faults: str | Iterable[str] = (),
+    limits: str | Iterable[str] = (),
 ) -> Run:
     """Runs a scenario like ``chainsim run``, and returns a ``Run``.
 
     The first arguments are those of ``load``. With ``out``, the run folder is saved in that
-    directory, with a trace of the detail ``trace``. ``rate`` and ``duration`` set the steady load,
-    like ``--rate`` and ``--duration``. Without a scenario, it runs ``sandbox``.
+    directory, with a trace of the detail ``trace``. ``rate``, ``duration``,
+    ``stages=["20s:100"]`` and ``limits=["p99 < 1s"]`` act like the command's options. Without a
+    scenario, it runs ``sandbox``.
     """
     if trace not in get_args(Level):
         raise Refused(f'unknown trace level "{trace}"{did_you_mean(trace, get_args(Level))}')
-    given = {RATE: rate, DURATION: duration}
-    options = [
-        f"{option}={as_text(value, option[2:])}"
-        for option, value in given.items()
-        if value is not None
-    ]
     scenario = SANDBOX if scenario is None else scenario
-    changes = (*options, *overrides_of(settings, protocol, validators, faults))
+    changes = changes_of(
+        settings, protocol, validators, faults,
+        rate=rate, duration=duration, stages=stages, limits=limits,
+    )  # fmt: skip
     with commands.temporary_permissions():
         loaded, inputs = load_with_warnings(scenario, changes, seed, command)
         if out is not None:

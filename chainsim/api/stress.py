@@ -18,7 +18,7 @@ from chainsim.api.results import Variation
 from chainsim.api.variation_export import as_csv
 from chainsim.api.varying import rank_cells
 from chainsim.explore.sweep.executors import OnFallback
-from chainsim.studies.planning.variation import RunRow, texts_of
+from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.confirmation import ScreenedRuns, confirmation_notice
 from chainsim.studies.stress.findings import preamble
 from chainsim.studies.stress.findings.analysis import Analysis
@@ -38,8 +38,8 @@ from chainsim.support.output_files import to_valid_unicode, write_or_refuse
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.schema import Scenario
 from scenarios.support import shell
-from scenarios.syntax.changes import Overrides
-from scenarios.syntax.overrides import Setting, parse_setting, setting_of
+from scenarios.syntax.changes import Changes
+from scenarios.syntax.overrides import Setting, setting_of
 
 PAGE: Final = "stress.html"
 ROWS: Final = "rows.csv"
@@ -51,8 +51,8 @@ class Options(msgspec.Struct, frozen=True, kw_only=True):
 
     scenario: str
     """The scenario's name or path; empty if it exists only in memory."""
-    overrides: tuple[str, ...]
-    """The ``PATH=VALUE`` texts of ``--set``."""
+    overrides: Changes
+    """The changes of ``--set``, ``--protocol`` and ``--validators``."""
     varied: Varied
     """The (path, values) pairs of ``--vary``."""
     targets: tuple[str, ...]
@@ -66,10 +66,10 @@ class Options(msgspec.Struct, frozen=True, kw_only=True):
     full: bool
 
 
-def states_expectation(overrides: Sequence[str], varied: Varied) -> bool:
+def states_expectation(changes: Changes, varied: Varied) -> bool:
     """Whether the user gives the test itself an expectation. That one is about the outages, unlike
     a scenario's own, so every outage must run in full to be judged by it."""
-    settings = [parse_setting(text) for text in overrides]
+    settings = list(changes.settings)
     settings += (setting_of(path, value) for path, values in varied for value in values)
     # An empty table or list only removes expectations.
     return any(
@@ -84,7 +84,7 @@ class StressJob:
     def __init__(
         self,
         options: Options,
-        load: Callable[[Overrides], Scenario],
+        load: Callable[[Changes], Scenario],
         out: Path,
         *,
         say: Callable[[str], None] = lambda _text: None,
@@ -93,7 +93,7 @@ class StressJob:
         program: str = "chainsim",
         is_strict: bool = False,
     ) -> None:
-        """``load`` returns the user's scenario with a given list of overrides applied. ``say``
+        """``load`` returns the user's scenario with the given changes. ``say``
         shows a note. ``preview`` is called once screening is done, with the provisional analysis
         and the path of its HTML page. ``program`` is the name of chainsim in suggested commands.
         ``is_strict`` makes every check and expectation count; it needs ``options.full``."""
@@ -104,7 +104,7 @@ class StressJob:
         self._program: Final = program
         self.is_strict: Final = is_strict
         grid = OutageGrid(
-            lambda point: load((*options.overrides, *point)),
+            lambda point: load(options.overrides.with_settings(point)),
             options.varied,
             options.targets,
             options.length_us,
@@ -112,7 +112,7 @@ class StressJob:
         )
         self.gaps: Final = list(dict.fromkeys(grid.gaps))
         """Sentences that tell the user which outages could not be tested."""
-        self._fixed: Final = (*options.overrides, *texts_of(grid.overrides))
+        self._fixed: Final = options.overrides.with_settings(grid.overrides)
         """The overrides that apply to every run."""
         outages = plural(len(grid.outages) * options.seeds, "outage")
         say(
@@ -122,7 +122,7 @@ class StressJob:
         for note in dict.fromkeys(grid.notes):
             say(note)
         self.variants: Final = Variants(
-            lambda point: load((*self._fixed, *point)),
+            lambda point: load(self._fixed.with_settings(point)),
             (),
             options.rank,
             outages=grid.outages,
@@ -130,9 +130,7 @@ class StressJob:
             progress=progress,
         )
         name = self.variants.scenarios[self.variants.points[0]].name
-        encodable = msgspec.structs.replace(options, scenario=to_valid_unicode(options.scenario))
-        digest = sha256(msgspec.json.encode(encodable)).hexdigest()
-        self.folder = out / f"{name}-stress-{digest[:8]}"
+        self.folder = out / f"{name}-stress-{_digest(options)[:8]}"
         self.runs = Runs(self.variants, options.seeds, say, grid=grid)
         if not options.full:
             self.runs = ScreenedRuns(
@@ -202,14 +200,29 @@ class StressJob:
         if not self._options.scenario:
             return None
         start = f"{self._program} run {shell.quote_path(self._options.scenario)}"
-        return self.variants.command(start, self._fixed, row, seeded=self._options.seeds > 1)
+        is_seeded = self._options.seeds > 1
+        return self.variants.command(start, self._fixed.with_settings, row, seeded=is_seeded)
+
+
+def _digest(options: Options) -> str:
+    """The hash of the options. Their text is that of all releases, so that old tests resume."""
+    settings = options.overrides.all_settings()
+    texts = [setting.text for setting in settings]
+    if (size := options.overrides.validators) is not None:
+        before = [
+            n for n, it in enumerate(settings, 1) if it.field in ("validators", "calendar.start")
+        ]
+        texts.insert(max(before, default=0), f"--validators={size}")
+    scenario = to_valid_unicode(options.scenario)
+    encodable = msgspec.structs.replace(options, scenario=scenario, overrides=texts)
+    return sha256(msgspec.json.encode(encodable)).hexdigest()
 
 
 def _check_options(options: Options) -> None:
     for option, us in (("--for", options.length_us), ("--every", options.step_us)):
         if us <= 0:
             raise Refused(f"{option}: expected a time above zero, like 90m")
-    paths = [parse_setting(text).path for text in options.overrides]
+    paths = [setting.path for setting in options.overrides.settings]
     paths += (path for path, _ in options.varied)
     for path in paths:
         if path.strip().partition("[")[0] == "faults":

@@ -5,11 +5,10 @@ The command line and the Python API each build one, and the loader applies it in
 1. ``protocol``.
 2. ``settings``, of which the last wins.
 3. ``validators``.
-4. ``faults``.
+4. ``faults`` and ``limits``.
 5. The ``settings`` of one validator, observer or fault, such as ``faults[0].at``. They come this
    late so that they can change what steps 3 and 4 have added.
-6. ``limits``.
-7. ``load``, except for the fields that a setting names.
+6. ``load``, except for the fields that a setting names.
 """
 
 from collections.abc import Iterable
@@ -43,6 +42,8 @@ class Purpose(Flag):
 class Wording(msgspec.Struct, frozen=True):
     """What the loader's errors and notes call each change: the user's option or argument."""
 
+    setting: str = "--set"
+    """The syntax of a setting is named after this option wherever it is used."""
     validators: str = "validators"
     fault: str = "fault"
     limit: str = "limit"
@@ -101,6 +102,33 @@ class Changes(msgspec.Struct, frozen=True):
         if self.protocol is None:
             return self.settings
         return (parse_setting(f"{PROTOCOL_PATH}={self.protocol}"), *self.settings)
+
+    def named_texts(self) -> list[tuple[str, str]]:
+        """Each change as the user's name for it, and the text of its value."""
+        load, wording = self.load, self.wording
+        given = [
+            (wording.rate, load.rate),
+            (wording.duration, load.duration),
+            *((wording.stage, stage) for stage in load.stages),
+            (wording.validators, self.validators),
+            *((wording.fault, line) for line in self.faults),
+            *((wording.limit, limit) for limit in self.limits),
+            *((wording.setting, setting.text) for setting in self.all_settings()),
+        ]
+        return [(name, str(value)) for name, value in given if value is not None]
+
+    def early_and_late_settings(self) -> tuple[list[Setting], list[Setting]]:
+        """The settings of steps 1 and 2, and those of step 5."""
+        early: list[Setting] = []
+        late: list[Setting] = []
+        for setting in self.all_settings():
+            if setting.field.startswith(("validators[", "observers[", "faults[")):
+                late.append(setting)
+            else:
+                early.append(setting)
+                # The last wins, so a whole list undoes the earlier settings of its entries.
+                late = [entry for entry in late if not entry.field.startswith(f"{setting.field}[")]
+        return early, late
 
 
 type Overrides = Changes | Iterable[str | Setting]

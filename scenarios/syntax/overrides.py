@@ -122,16 +122,16 @@ def apply(document: dict[str, Any], settings: Iterable[Setting]) -> list[Scenari
     return errors
 
 
-def undecodable(document: dict[str, Any], settings: Iterable[Setting]) -> list[ScenarioError]:
-    """The errors for overrides that have put undecodable bytes into ``document``. The name of a
-    data file may have such bytes, so call this after files have been replaced by their contents."""
-    suspects = [setting.text for setting in settings if _SURROGATE.search(setting.text)]
+def undecodable(document: dict[str, Any], given: Iterable[tuple[str, str]]) -> list[ScenarioError]:
+    """The errors for the ``given`` (option, text) pairs that put undecodable bytes into
+    ``document``. A data file's name may have such bytes, so call this after files are read."""
+    suspects = [(option, text) for option, text in given if _SURROGATE.search(text)]
     if not suspects or not _has_surrogate(document):
         return []
     remedy = "write it in UTF-8, or put the value into the scenario"
     return [
-        ScenarioError("--set", f"{quoted(override)} has bytes that are not UTF-8; {remedy}")
-        for override in suspects
+        ScenarioError(option, f"{quoted(text)} has bytes that are not UTF-8; {remedy}")
+        for option, text in suspects
     ]
 
 

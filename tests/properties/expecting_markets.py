@@ -8,6 +8,7 @@ from collections import Counter
 
 import chainsim
 from scenarios.support.rng import Stream
+from tests.options import api_load
 from tests.properties.governed_markets import governed_market
 from tests.properties.moving_markets import moving_market
 
@@ -33,7 +34,7 @@ def ran(document: dict, option: dict | None = None):
         settings.append(f"--fault={option['kind']} {' '.join(fields)}")
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
-        return chainsim.run(chainsim.load(document, settings))
+        return chainsim.run(api_load(document, settings))
 
 
 def missed(run) -> set[tuple[str, str, str]]:

@@ -8,9 +8,9 @@ import chainsim as api
 from chainsim.runs.build import build
 from chainsim.testing import CheckFailed, cluster
 from chainsim.trace.records import Final, Submitted
-from scenarios.loader import load_text
 from scenarios.support.rng import Stream
 from tests.cases import sized
+from tests.options import load_text
 from tests.own_checks import NoViewChange, setting
 from tests.unit.cli.conftest import chainsim  # noqa: F401
 

@@ -4,11 +4,11 @@ import pytest
 
 from chainsim.runs.build import build
 from chainsim.runs.follow_ups.needs import for_summary
-from scenarios.loader import load_text
 from scenarios.support.rng import Stream
 from scenarios.syntax.toml_writer import to_toml
 from scenarios.tables.metrics import LOAD_THROUGHPUT, METRICS
 from tests.cases import sized
+from tests.options import load_text
 from tests.properties.governed_markets import governed_market
 from tests.properties.moving_markets import moving_market
 

@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
-import chainsim
 from chainsim.chain.export.tables import write_tables
 from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.runs.follow_ups.needs import NOTHING
 from scenarios.support.rng import Stream
 from tests.cases import sized
+from tests.options import api_load
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 
@@ -126,7 +126,7 @@ def trend(rows: list[dict], since_us: int, stop_us: int) -> tuple[bool | None, f
 @pytest.mark.parametrize("seed", sized((0, 1, 4), range(36)))
 def test_row_of_the_load_follows_from_the_exported_requests(seed, tmp_path):
     market, settings, rate, seconds = generated_test(seed)
-    test = chainsim.load(market, [f"--rate={rate}", f"--duration={seconds}s", *settings])
+    test = api_load(market, [f"--rate={rate}", f"--duration={seconds}s", *settings])
     # The requests of a longer load are not exported.
     summary = run_recorded(test, tmp_path, "off", needs=NOTHING)
     write_tables(Path(summary.run_dir, "chain.sqlite"), tmp_path)

@@ -30,7 +30,7 @@ PARSERS = {
     "cli/guesses.py:_rows_for": "a list of commands or options",
     "cli/real_nodes/deploy.py:command": "the hosts that the user typed",
     "cli/find_failures/exhaust.py:parse_memory_bytes": "a size that the user typed",
-    "cli/write_and_run/load_options.py:_rates": "the rates that the user typed",
+    "cli/write_and_run/rate_options.py:_rates": "the rates that the user typed",
     "benchmark/catalogue.py:_overheads": "a command line",
     "cli/write_and_run/stress.py:_parse_targets": "the targets that the user typed",
     "checks/pbft_specification/waivers.py:rule_name": "the rule that heads a violation",

@@ -24,6 +24,7 @@ from chainsim.studies.stress.ranking import HELD_UP
 from chainsim.studies.stress.screening.rows import screen_tasks
 from chainsim.studies.stress.selection import group_by_target
 from scenarios.support.rng import Stream
+from scenarios.syntax.changes import Changes
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 
@@ -149,7 +150,7 @@ def searched(scenario: dict[str, Any]) -> Analysis:
 
     options = Options(
         scenario="",
-        overrides=(),
+        overrides=Changes(),
         varied=[],
         targets=_targets(scenario),
         length_us=60 * MINUTE_US,

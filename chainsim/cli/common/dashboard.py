@@ -82,7 +82,7 @@ def dashboard_player(
     from chainsim.runs.folder_writing.recorded import Played
     from chainsim.simulation.scheduler import gc_disabled
     from chainsim.trace.recorder import Recorder
-    from scenarios.loading.reading.by_hand import SANDBOX
+    from scenarios.syntax.changes import SANDBOX
 
     def play(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
         with gc_disabled():

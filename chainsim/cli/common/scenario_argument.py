@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from scenarios.files.summary import FileSummary
     from scenarios.loader import OnMigration
     from scenarios.schema import Scenario
-    from scenarios.syntax.changes import Overrides
+    from scenarios.syntax.changes import Overrides, Purpose
 
 type Imports = Literal["unless-stored", "if-named", "optional"]
 """When the Python code of a scenario is imported, in a command that isn't in ``group.RUN_CODE``.
@@ -43,6 +43,7 @@ def load(
     overrides: Overrides = (),
     seed: int | None = None,
     *,
+    purpose: Purpose | None = None,
     to_run: bool = False,
     is_watched: bool = False,
     imports: Imports = "unless-stored",
@@ -61,11 +62,12 @@ def load(
       or if it is too long to finish, unless it ``is_watched`` in the dashboard.
     - ``files`` is called with a summary of each data file that the scenario reads. Without it, only
       the files' warnings are printed. ``preview`` adds first rows and totals to the summaries.
-    - ``new_network`` and ``on_migration`` are those of ``scenarios.loader.load``.
+    - ``purpose``, ``new_network`` and ``on_migration`` are those of ``scenarios.loader.load``.
     """
     from chainsim.api import loading
     from consensus.declaring.lookup import allow_users_code, is_withheld
-    from scenarios.loading.reading.by_hand import Note
+    from scenarios.loading.reading.applied_changes import Note
+    from scenarios.syntax.changes import Purpose
 
     if imports == "unless-stored" and not run_folder.is_stored_scenario(Path(argument)):
         allow_users_code()
@@ -79,6 +81,7 @@ def load(
         argument,
         overrides,
         seed,
+        purpose=purpose or Purpose.RUN,
         command=command,
         to_run=to_run,
         is_watched=is_watched,

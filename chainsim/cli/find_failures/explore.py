@@ -146,19 +146,20 @@ def command(
     and a row that ran exactly like the first is named.
     """
     from chainsim.api import junit as xml
+    from chainsim.api.arguments import changes_of
     from chainsim.api.exploring import explore
     from chainsim.api.sweep_plan import Plan
     from chainsim.cli.common.junit_file import collect_junit_suites
     from chainsim.cli.common.progress import interruptible
     from chainsim.cli.common.sweep_progress import Terminal
-    from scenarios.loading.reading.by_hand import SWEEP
+    from scenarios.syntax.changes import Purpose
 
     with collect_junit_suites(junit, scenario) as suites:
         first, last = parse_seed_range(seeds)
         if protocol and "," in protocol:  # shorthand for --vary, as in ``run``
             vary = (f"consensus.protocol={protocol}", *vary)
-        elif protocol:
-            overrides = (f"consensus.protocol={protocol}", *overrides)
+            protocol = None
+        changes = changes_of(overrides, protocol or None, None)
         rows = vary_combinations(vary)
         plan = Plan(
             first=first,
@@ -169,7 +170,10 @@ def command(
         )
         # ``--vary`` gives one row of settings for each sweep. Write each as PATH=VALUE overrides.
         varied = [list(map("=".join, row.items())) for row in rows]
-        bases = [load(scenario, (*overrides, *texts, f"{SWEEP}="), to_run=True) for texts in varied]
+        bases = [
+            load(scenario, changes.with_settings(texts), purpose=Purpose.SWEEP, to_run=True)
+            for texts in varied
+        ]
         with interruptible():
             done = explore(list(zip(rows, bases, strict=True)), plan, Terminal())
         reports = [report for _, report in done]

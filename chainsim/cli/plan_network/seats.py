@@ -42,11 +42,10 @@ def command(
     requires failure and repair times in the scenario's reliability table; only leader failures are
     then simulated.
     """
-    from chainsim.api.arguments import overrides_of
+    from chainsim.api.arguments import changes_of
     from chainsim.api.seats import Seats
 
-    overrides = overrides_of(overrides, protocol, validators)
-    loaded = load(scenario, overrides)
+    loaded = load(scenario, changes_of(overrides, protocol, validators))
     seats = Seats(loaded, add, remove, move)
     for warning in seats.warnings:
         output.note(f"note: {warning}")

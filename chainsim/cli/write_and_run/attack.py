@@ -57,20 +57,22 @@ def command(
     Without them, the scenario's groups are listed. Each attack is saved as a scenario file.
     """
     from chainsim.api import loading
-    from chainsim.api.arguments import overrides_of
+    from chainsim.api.arguments import changes_of
     from chainsim.api.attack import AttackJob, AttackTest
     from chainsim.cli.common.progress import run_until_stopped
     from chainsim.cli.common.sweep_progress import count_progress_callback
 
-    overrides = overrides_of(overrides, protocol, validators)
-    loaded = load(scenario, overrides)
+    changes = changes_of(overrides, protocol, validators)
+    loaded = load(scenario, changes)
     if not who:
         if strict:
             raise Refused("--strict needs the validators to test, such as role:exchange")
         _list_groups(loaded, scenario, as_json=as_json)
         return ExitCode.OK
     options.refuse_unwritable_folder(out)
-    job = AttackJob(loaded, who, out, lambda extra: loading.load(scenario, (*overrides, extra)))
+    job = AttackJob(
+        loaded, who, out, lambda extra: loading.load(scenario, changes.with_settings([extra]))
+    )
     if warning := job.long_run_warning():
         output.note(f"warning: {scenario}: {warning}")
     on_fallback = None if jobs else output.note

@@ -79,7 +79,7 @@ def command(
         codes.append(ExitCode(summary.exit_code))
         suites.append(junit.suite_of_run(name, summary, scenario.expect))
         if not request.as_json:
-            _print_verdict(name, summary, scenario, shows_load=request.tests_load)
+            _print_verdict(name, summary, scenario, shows_load=bool(request.changes.load))
     code = decisive_exit_code(codes)
     if request.as_json:
         output.write_json({"runs": summaries, "errors": errors, "exit_code": int(code)})

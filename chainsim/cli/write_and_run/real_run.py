@@ -4,7 +4,7 @@ Such a run follows the wall clock, so this module also says how long it will tak
 ``expect.beside``, a scenario is followed by its *baseline*, the same run without faults.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import suppress
 from math import ceil
 from pathlib import Path
@@ -28,6 +28,7 @@ from chainsim.support.text.moments import clock_of
 from chainsim.support.text.quantities import long_duration, plural, seconds
 from chainsim.trace.recorder import Level, Recorder
 from scenarios.schema import Scenario
+from scenarios.syntax.changes import Changes, Purpose
 from scenarios.tables.expect_spec import Expect
 
 LONG_US: Final = 600_000_000
@@ -48,7 +49,7 @@ def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
     return real
 
 
-def length_note(scenario: Scenario, source: str, overrides: Sequence[str]) -> str:
+def length_note(scenario: Scenario, source: str, changes: Changes, purpose: Purpose) -> str:
     """Says how long a real run will take and, if that is long, how to shorten it."""
     length_us = _length_us(scenario)
     note = f"This run follows the wall clock, and takes up to about {long_duration(length_us)}."
@@ -61,7 +62,7 @@ def length_note(scenario: Scenario, source: str, overrides: Sequence[str]) -> st
     scaled = f"duration={ceil(60 * scenario.duration / scenario.calendar.day)}s"
     for settings in ([SHORT_DAYS], [SHORT_DAYS, scaled]):
         with suppress(Refused):
-            shorter = loading.load(source, [*overrides, *settings])
+            shorter = loading.load(source, changes.with_settings(settings), purpose=purpose)
             shorter_us = _length_us(shorter)
             if shorter_us < length_us:
                 flags = " ".join(f"--set {setting}" for setting in settings)

@@ -1,6 +1,6 @@
 """``chainsim run``: runs a scenario, prints its summary and writes its run folder.
 
-The command turns its options into a ``Request``, mostly as *overrides* (``PATH=VALUE`` texts), and
+The command turns its options into a ``Request``, which has the ``Changes`` to the scenario, and
 picks a mode: ``vary`` compares settings, ``batch`` makes several runs, and a single run is made
 here. Most imports are inside the functions, so that the command starts quickly.
 """
@@ -12,6 +12,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import msgspec
 import rich_click as click
 from click import get_current_context
 from click.core import ParameterSource
@@ -23,6 +24,8 @@ from chainsim.cli.write_and_run.run_request import Request
 from chainsim.runs.folder_writing.new_folder import remove_if_interrupted
 from chainsim.support.exit_codes import Refused
 from chainsim.users_protocols.external.commands import require_internal
+from scenarios.syntax.changes import SANDBOX, Purpose
+from scenarios.syntax.overrides import parse_setting
 
 if TYPE_CHECKING:
     from chainsim.results.figures.run_result import RunResult
@@ -33,6 +36,8 @@ if TYPE_CHECKING:
     from scenarios.tables.expect_spec import Expect
 
 LEVELS = ("off", "milestones", "messages")
+LIVE_MARKETS = (SANDBOX, "programme")
+"""The shipped scenarios whose random business can be kept going for the dashboard."""
 
 FIRST_STEPS = """Without a scenario, this is the small market "sandbox". Also try:
   {chainsim} run --validators 10 --fault "crash node=primary at=5s for=10s"
@@ -174,6 +179,9 @@ def command(
     rate: str | None,
     duration: str | None,
     stages: tuple[str, ...],
+    overrides: tuple[str, ...],
+    limits: tuple[str, ...],
+    vary: tuple[str, ...],
     **given: Any,
 ) -> int:
     """Run a scenario and print a summary.
@@ -198,49 +206,33 @@ def command(
     \b
     chainsim run programme --live
     """
+    from chainsim.api.arguments import changes_of
     from chainsim.api.junit import suite_of_run
     from chainsim.cli.common.junit_file import collect_junit_suites
-    from chainsim.cli.write_and_run import batch, by_hand, load_options, stage_chart
-    from scenarios.loading.reading.by_hand import LIMIT, SANDBOX, with_options
+    from chainsim.cli.write_and_run import batch, fault_options, rate_options, stage_chart
 
-    request = Request(sources=scenario or (SANDBOX,), **given)
-    sources, overrides, vary = request.sources, request.overrides, request.vary
-    with collect_junit_suites(request.junit, " ".join(scenario) or SANDBOX) as suites:
-        sizes = [] if validators is None else by_hand.parse_validator_counts(validators)
-        sets_level_load = rate is not None or duration is not None
-        if stages and sets_level_load:
-            raise Refused("--stage gives the rate and the length; leave out --rate and --duration")
-        by_hand.refuse_unquoted_fault(sources, faults)
+    sources = scenario or (SANDBOX,)
+    with collect_junit_suites(given["junit"], " ".join(sources)) as suites:
+        sizes = () if validators is None else fault_options.parse_validator_counts(validators)
+        size = sizes[0] if sizes else None
+        fault_options.refuse_unquoted_fault(sources, faults)
         if {"help", "list"}.intersection(faults):
-            by_hand.print_fault_help(sources[0], with_options(overrides, sizes, ()))
+            fault_options.print_fault_help(sources[0], changes_of(overrides, None, size))
             return 0
         # A list of protocols or of network sizes is shorthand for --vary.
         if protocol and "," in protocol:
             vary = (f"consensus.protocol={protocol}", *vary)
-        elif protocol:
-            overrides = (f"consensus.protocol={protocol}", *overrides)
+            protocol = None
         if len(sizes) > 1:
             vary = (f"validators={validators}", *vary)
-        # Some scenarios, such as the sandbox, get a longer duration in the dashboard, so that the
-        # user has time to try things.
-        if (
-            request.live
-            and sources[0] in by_hand.LIVE_MARKETS
-            and not (request.as_json or sets_level_load or stages)
-        ):
-            stated, overrides = overrides, by_hand.lengthen_for_dashboard(overrides)
-            request = replace(request, is_lengthened=overrides != stated)
-        elif request.real and sources == (SANDBOX,):
-            # A simulation skips the idle time at the sandbox's end; real processes would sit it
-            # out.
-            overrides = ("stop_early=true", *overrides)
-        overrides = with_options(overrides, sizes, faults)
-        request = replace(request, overrides=overrides, vary=vary, resizes=len(sizes) > 1)
-        request = load_options.with_load_options(request, rate, duration, sizes)
-        if stages:
-            request = load_options.with_stages(request, stages)
+        changes = changes_of(
+            overrides, protocol or None, size, faults,
+            rate=rate, duration=duration, stages=stages, limits=limits,
+        )  # fmt: skip
+        request = Request(sources=sources, changes=changes, vary=vary, sizes=sizes, **given)
+        request = rate_options.with_rates(_fitted_to_real_time(request))
         several = len(sources) > 1 or batch.is_folder(sources[0])
-        if (request.burst or request.time is not None) and not (request.limits and request.vary):
+        if (request.burst or request.time is not None) and not (limits and request.vary):
             if request.burst:
                 raise Refused("--burst requires --limit and --vary")
             raise Refused("--time requires --limit and --vary; --duration is the length of a load")
@@ -250,8 +242,6 @@ def command(
             _check_vary_options(request, several=several)
             return varying.command(request, suites)
         _check_single_run_options(request)
-        limits = (f"{LIMIT}={text}" for text in request.limits)
-        request = replace(request, overrides=(*request.overrides, *limits))
         if several or request.seeds > 1:
             if request.live or request.chart is not None:
                 option = "--live" if request.live else "--chart"
@@ -268,6 +258,30 @@ def command(
     if _has_no_arguments():
         output.note("\n" + FIRST_STEPS.format(chainsim=output.invocation()))
     return summary.exit_code
+
+
+def _fitted_to_real_time(request: Request) -> Request:
+    """Lengthens a shipped market in the dashboard, so that the user has time to try things, and
+    shortens the sandbox on real processes. The user's own settings win."""
+    changes = request.changes
+    if (
+        request.live
+        and request.sources[0] in LIVE_MARKETS
+        and not (request.as_json or changes.load)
+    ):
+        from chainsim.dashboard.drawing import terminal
+
+        if not terminal.usable() or any(it.field == "duration" for it in changes.settings):
+            return request
+        request = replace(request, purpose=Purpose.LIVE)
+        default = "workload[0].stop=40m"
+    elif request.real and request.sources == (SANDBOX,):
+        # A simulation skips the idle time at the sandbox's end; real processes would sit it out.
+        default = "stop_early=true"
+    else:
+        return request
+    settings = (parse_setting(default), *changes.settings)
+    return replace(request, changes=msgspec.structs.replace(changes, settings=settings))
 
 
 def _has_no_arguments() -> bool:
@@ -312,7 +326,12 @@ def _load(request: Request, source: str) -> Scenario:
     """Loads a scenario. Raises ``Refused`` if it is invalid or conflicts with the options."""
     is_watched = request.live and not request.as_json and dashboard.has_terminal()
     loaded = load(
-        source, request.overrides, request.seed, to_run=not request.real, is_watched=is_watched
+        source,
+        request.changes,
+        request.seed,
+        purpose=request.purpose,
+        to_run=not request.real,
+        is_watched=is_watched,
     )
     _spec_checks(request, loaded)  # refuses --spec for a protocol without a specification
     if not request.real:
@@ -335,7 +354,7 @@ def _run(request: Request, source: str, loaded: Scenario) -> RunSummary:
     folder = Path(summary.run_dir)
     try:
         with remove_if_interrupted(folder):
-            copy_input_files(folder, source, request.overrides)
+            copy_input_files(folder, source, request.changes)
     except OSError as error:
         output.note(f"{error.filename} was not copied into the run folder: {error.strerror}")
     return summary
@@ -353,10 +372,10 @@ def _spec_checks(request: Request, loaded: Scenario) -> tuple[str, ...]:
 def _own_expectations(request: Request, source: str) -> Expect | None:
     """The expectations that remain once the user types a command into the dashboard."""
     from scenarios import loader
-    from scenarios.loading.reading.by_hand import TYPED
 
+    purpose = request.purpose | Purpose.TYPED
     try:
-        return loader.load(source, (*request.overrides, f"{TYPED}="), request.seed).expect
+        return loader.load(source, request.changes, request.seed, purpose=purpose).expect
     except loader.ScenarioErrors:  # A pipe can't be read twice, so its expectations all stay.
         return None
 
@@ -364,27 +383,27 @@ def _own_expectations(request: Request, source: str) -> Expect | None:
 def _run_and_record(request: Request, source: str, loaded: Scenario) -> RunSummary:
     """Makes the run as real processes, in the dashboard, or with a progress bar."""
     from chainsim.cli.common.progress import estimating, run_progress_callback
-    from chainsim.cli.write_and_run import load_options
+    from chainsim.cli.write_and_run import rate_options
     from chainsim.runs.folder_writing.recorded import record, run_recorded
     from chainsim.runs.follow_ups.needs import may_need_baseline
-    from scenarios.loading.converting.load_options import load_end_us
+    from scenarios.loading.converting.load_change import load_end_us
 
     out, level, live = request.out, request.level, request.live
     pace = dashboard.speed_of(request.speed, live=live)
     # For a load test that will take long, ``announce_large_load`` tells the user so, and returns
     # True.
-    is_long = request.tests_load and load_options.announce_large_load([loaded])
+    is_long = bool(request.changes.load) and rate_options.announce_large_load([loaded])
     own_expect = _own_expectations(request, source) if live else None
     if request.real:
         from chainsim.cli.write_and_run import real_run
 
-        output.note(real_run.length_note(loaded, source, request.overrides))
+        output.note(real_run.length_note(loaded, source, request.changes, request.purpose))
         return real_run.recorded(
             loaded, out, level, live=live, as_json=request.as_json, own_expect=own_expect
         )
     if live and dashboard.can_show_dashboard(as_json=request.as_json):
         player = dashboard.dashboard_player(
-            pace, is_lengthened=request.is_lengthened, own_expect=own_expect
+            pace, is_lengthened=Purpose.LIVE in request.purpose, own_expect=own_expect
         )
         return run_recorded(loaded, out, level, player=player)
     if loaded.schedule is not None:  # a fixed list of events for the protocol alone
@@ -414,7 +433,7 @@ def _run_and_record(request: Request, source: str, loaded: Scenario) -> RunSumma
         watch(progress)
 
     # The idle time after a load takes no real time, so the bar leaves it out.
-    busy_us = load_end_us(loaded) if request.tests_load else loaded.duration
+    busy_us = load_end_us(loaded) if request.changes.load else loaded.duration
     with run_progress_callback(loaded, busy_us) as watch:
         summary, played = record(loaded, out, level, further=checks, run=run)
     played.simulation.discard()

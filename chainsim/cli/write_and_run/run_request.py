@@ -4,29 +4,25 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from chainsim.trace.recorder import Level
+from scenarios.syntax.changes import Changes, Purpose
 
 
 @dataclass(frozen=True, kw_only=True)
 class Request:
     """The parsed options of ``chainsim run``; most fields are named after their option.
 
-    Options that change the scenario, such as ``--fault``, are folded into ``overrides`` or
-    ``vary``.
+    The options that change the scenario, such as ``--fault``, are in ``changes``. One that lists
+    several values is in ``vary`` too.
     """
 
     sources: tuple[str, ...]
     """The scenarios' names, files or folders."""
-    overrides: tuple[str, ...]
-    """``PATH=VALUE`` texts, as for ``--set``."""
+    changes: Changes
+    purpose: Purpose = Purpose.RUN
     seed: int | None
     seeds: int
-    limits: tuple[str, ...]
     as_json: bool
     junit: Path | None
-    tests_load: bool = False
-    """Whether ``--rate``, ``--duration`` or ``--stage`` is given."""
-    keeps_load_length: bool = False
-    """Whether ``--rate`` is given without a length for the load."""
 
     # Single runs
     out: Path
@@ -38,8 +34,6 @@ class Request:
     skip_faults: bool
     live: bool
     speed: str | None
-    is_lengthened: bool = False
-    """Whether ``--live`` has replaced the scenario's duration."""
 
     # Varied settings
     vary: tuple[str, ...]
@@ -51,7 +45,7 @@ class Request:
     as_csv: bool
     chart: Path | None
     jobs: int | None
-    resizes: bool = False
-    """Whether ``--validators`` lists several sizes, which are then the first varied setting."""
-    varies_rate: bool = False
-    """Whether the last varied setting has the values of ``--rate``."""
+    sizes: tuple[int, ...]
+    """The values of ``--validators``. Several are the first varied setting."""
+    rates: tuple[str, ...] = ()
+    """The values of ``--rate``. Several are the last varied setting."""

@@ -123,7 +123,7 @@ def command(
     starts.jsonl.
     """
     from chainsim.api import variation_export
-    from chainsim.api.arguments import overrides_of
+    from chainsim.api.arguments import changes_of
     from chainsim.api.stress import PAGE, RESUME, Options, StressJob, states_expectation
     from chainsim.api.varying import rank_cells
     from chainsim.cli.common.junit_file import collect_junit_suites
@@ -143,10 +143,11 @@ def command(
         if jobs is None:
             jobs = available_cores() if where == LOCAL else 1
         varied = varying.parse_vary_options(vary)
-        strict = strict or states_expectation(overrides, varied)
+        changes = changes_of(overrides, protocol, validators)
+        strict = strict or states_expectation(changes, varied)
         chosen = Options(
             scenario=scenario,
-            overrides=overrides_of(overrides, protocol, validators),
+            overrides=changes,
             varied=varied,
             targets=_parse_targets(targets),
             length_us=length_us,

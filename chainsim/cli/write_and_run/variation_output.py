@@ -29,8 +29,8 @@ from chainsim.report.wording.network.steady_load import load_limit_of
 from chainsim.studies.planning.medians import group_by_point
 from chainsim.studies.planning.money import HARM_PHRASES
 from chainsim.studies.planning.variation import Point, RunRow, texts_of
+from chainsim.support.change_options import OPTIONS
 from chainsim.support.text.quantities import plural
-from scenarios.loading.reading.by_hand import RATE
 from scenarios.tables.metrics import PROGRAMME_PEAKS
 
 
@@ -115,7 +115,7 @@ def _show_load_notes(rows: Sequence[RunRow]) -> None:
         note = "the load was repeated for longer to get the rate served and verdict"
         console.print(f"in {plural(count, 'run')}, {note}", style="dim")
     if all(load.keeps_up for load in loads):
-        remedy = f'{RATE} 500..5000 --limit "p99 < 1s" searches for it'
+        remedy = f'{OPTIONS.rate} 500..5000 --limit "p99 < 1s" searches for it'
         console.print(f"no run reached its capacity; {remedy}", style="dim")
 
 

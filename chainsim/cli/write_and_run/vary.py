@@ -27,9 +27,9 @@ from chainsim.cli.common.progress import interruptible, run_until_stopped
 from chainsim.cli.common.scenario_argument import load
 from chainsim.cli.common.sweep_progress import count_progress_callback
 from chainsim.cli.study_run.report import require_report_extra
-from chainsim.cli.write_and_run import load_options
-from chainsim.cli.write_and_run.load_options import RANGE
+from chainsim.cli.write_and_run import rate_options
 from chainsim.cli.write_and_run.ranking_table import ranking_view
+from chainsim.cli.write_and_run.rate_options import RANGE
 from chainsim.cli.write_and_run.run_request import Request
 from chainsim.cli.write_and_run.variation_output import show_conclusion, show_rows
 from chainsim.cli.write_and_run.variation_table import (
@@ -47,9 +47,9 @@ from chainsim.studies.stress.selection import leading_rows, quoted_rows
 from chainsim.support.exit_codes import ExitCode, Refused, decisive_exit_code
 from chainsim.support.output_kinds import CHART, STRESS_PAGE, write_output
 from chainsim.support.system.cores import available_cores
-from scenarios.loading.reading.by_hand import LIMIT, SEARCH, with_options
 from scenarios.schema import Scenario
 from scenarios.support import shell
+from scenarios.syntax.changes import Changes, Purpose
 from scenarios.syntax.overrides import parse_setting, setting_of, split_values
 
 PAGE: Final = ".html"
@@ -69,15 +69,15 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
         _check_chart(request.chart, is_ranked=has_range or request.rank is not None)
     searched = [(path, values) for path, values in varied if _is_search_range(path, values)]
     jobs = request.jobs or available_cores()
-    if request.limits and (has_range or request.rank is not None or request.screen):
+    if request.changes.limits and (has_range or request.rank is not None or request.screen):
         raise Refused("--limit doesn't work with a stress test's ranges, --rank or --screen")
     if not searched:
         if request.burst or request.time is not None:
             raise Refused("--burst and --time require a search, with --vary PATH=LOW..HIGH")
         return _compare(request, jobs, listed, suites)
-    if request.limits and len(searched) > 1:
+    if request.changes.limits and len(searched) > 1:
         raise Refused("a search requires one range, and lists or single values for other settings")
-    if not request.limits:
+    if not request.changes.limits:
         is_start = any(chosen_by(path) == "start" for path, _ in searched)
         raise Refused(
             'a search requires one range and a limit, like --vary "network.loss=0..0.2" '
@@ -117,18 +117,18 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
         if warning and not request.screen:
             output.note(f"warning: {warning}")
 
-    limits = [setting_of(LIMIT, text) for text in request.limits]
+    source = request.sources[0]
     with count_progress_callback("scenarios prepared") as show:
         variants = Variants(
-            lambda point: _load(request, None, (*point, *limits)),
+            lambda point: load(source, _changes(request, point), request.seed, to_run=True),
             varied,
             request.rank,
             reloads=not request.screen,
             on_size=announce,
             progress=show,
         )
-    if request.tests_load and not request.screen:
-        load_options.announce_large_load(variants.scenarios.values(), request.seeds)
+    if request.changes.load and not request.screen:
+        rate_options.announce_large_load(variants.scenarios.values(), request.seeds)
     runs = Runs(variants, request.seeds)
     if request.screen:
         # Full runs confirm the worst rows and, for a page, the rows that it quotes.
@@ -177,7 +177,7 @@ def _print_in_order(request: Request, rows: Sequence[RunRow], *, is_interrupted:
     elif request.as_json:
         output.write_json({"interrupted": is_interrupted} | variation_export.as_json(rows, None))
     else:
-        show_rows(rows, (), tests_load=request.tests_load)
+        show_rows(rows, (), tests_load=bool(request.changes.load))
     _draw_chart(request, rows)
 
 
@@ -204,7 +204,7 @@ def _print_searches(
         several = {"searches": [{"point": point, **fields} for point, fields in searches.items()]}
         output.write_json({"interrupted": False} | searches[()] if is_single else several)
     else:
-        show_rows(rows, search_columns(trials), tests_load=request.tests_load)
+        show_rows(rows, search_columns(trials), tests_load=bool(request.changes.load))
         for point, answer in answers.items():
             show_conclusion(point, answer)
     _draw_chart(request, rows)
@@ -215,7 +215,7 @@ def _draw_chart(request: Request, rows: Sequence[RunRow]) -> None:
         from chainsim.studies.planning.charts.variation_chart import draw
 
         with output.drawing():
-            draw(rows, request.chart, by_rate=request.varies_rate)
+            draw(rows, request.chart, by_rate=len(request.rates) > 1)
         output.note(f"{request.chart}")
 
 
@@ -223,8 +223,7 @@ def _print_ranked(request: Request, variants: Variants, ranking: Ranking) -> Non
     """Prints a stress test's ranking, with commands that repeat its runs, and writes its chart."""
     start = f"{output.invocation()} run {shell.quote_path(request.sources[0])}"
     is_seeded = request.seed is not None or request.seeds > 1
-    settings = partial(_overrides, request)
-    rerun_command = partial(variants.command, start, (), seeded=is_seeded, complete=settings)
+    rerun_command = partial(variants.command, start, partial(_changes, request), seeded=is_seeded)
     rows, extra = rank_cells(ranking, rerun_command)
     if request.as_csv:
         output.write(variation_export.as_csv(rows, None, extra))
@@ -298,14 +297,19 @@ def _run_capacity_searches(
     low, _, high = (part.strip() for part in values.partition(RANGE))
 
     def load_with(other: Point, seed: int | None, point: Point) -> Scenario:
-        return _load(request, seed, (*other, *point))
+        # The search judges the limits itself.
+        changes = replace(_changes(request, (*other, *point)), limits=())
+        seed = request.seed if seed is None else seed
+        return load(request.sources[0], changes, seed, purpose=Purpose.SEARCH, to_run=True)
 
     for other in others:  # validate all first, so that errors are reported at once
-        load_with(other, None, (setting_of(path, low), setting_of(SEARCH, "")))
-    if request.tests_load:
+        load_with(other, None, (setting_of(path, low),))
+    if request.changes.load:
         output.note(
             f"A search lengthens some of its loads, to at most {MAX_REQUESTS:,} transactions."
         )
+    has_stop = any(setting.path.endswith("].stop") for setting in request.changes.settings)
+    keeps_length = bool(request.rates) and request.changes.load.duration is None and not has_stop
     on_fallback = None if request.jobs else cache(output.note)  # one note for all searches
     answers: dict[Point, Capacity] = {}
     for other in others:
@@ -317,11 +321,11 @@ def _run_capacity_searches(
                     partial(load_with, other),
                     path,
                     (low, high),
-                    request.limits,
+                    request.changes.limits,
                     seeds=request.seeds,
                     jobs=jobs,
                     burst=request.burst,
-                    has_size_limit=request.keeps_load_length,
+                    has_size_limit=keeps_length,
                     limit_s=limit_s and limit_s / len(others),
                     progress=output.note,
                     on_fallback=on_fallback,
@@ -335,14 +339,10 @@ def _run_capacity_searches(
     return answers
 
 
-def _overrides(request: Request, point: Point) -> tuple[str, ...]:
-    """All settings to override in one run. If ``--validators`` is varied, the point's first setting
-    is the number of validators."""
-    if not request.resizes:
-        return (*request.overrides, *texts_of(point))
-    return with_options((*request.overrides, *texts_of(point[1:])), [point[0].value], ())
-
-
-def _load(request: Request, seed: int | None, point: Point) -> Scenario:
-    seed = request.seed if seed is None else seed
-    return load(request.sources[0], _overrides(request, point), seed, to_run=True)
+def _changes(request: Request, point: Point) -> Changes:
+    """All changes of one run. If ``--validators`` is varied, the point's first setting is the
+    number of validators."""
+    if len(request.sizes) < 2:
+        return request.changes.with_settings(point)
+    size, *others = point
+    return replace(request.changes.with_settings(others), validators=int(size.value))

@@ -33,9 +33,9 @@ from scenarios.errors import ScenarioErrors
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF, verb_table
 from scenarios.loading.checking.implied import with_workloads
-from scenarios.loading.converting.load_options import rate_with_unit
+from scenarios.loading.converting.load_change import rate_with_unit
 from scenarios.loading.cross_field_rules.rules import problems
-from scenarios.loading.reading.by_hand import changed_by_hand
+from scenarios.loading.reading.applied_changes import changed_by_hand
 from scenarios.loading.reading.fault_line import read_fault_line, stated_fault_table
 from scenarios.plan.node_names import NodeNames
 from scenarios.schema import Scenario

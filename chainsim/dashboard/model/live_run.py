@@ -41,7 +41,7 @@ from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import LASTING
 from scenarios.loading.checking.implied import with_workloads
 from scenarios.loading.cross_field_rules.fault_budget import relax_safety_if_over_f
-from scenarios.loading.reading.by_hand import changed_by_hand
+from scenarios.loading.reading.applied_changes import changed_by_hand
 from scenarios.loading.reading.shipped_expectations import DROPPED_KEYS
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import Expect

@@ -10,7 +10,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.support.exit_codes import Refused
-from scenarios.loading.converting.load_options import MIN_US, first_load
+from scenarios.loading.converting.load_change import MIN_US, first_load
 from scenarios.schema import Scenario
 from scenarios.values.units import HOUR_US, show_rate
 from scenarios.workload import Workload

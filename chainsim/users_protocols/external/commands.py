@@ -10,7 +10,6 @@ or saved run merely records what ran; it is never started without that permissio
 """
 
 import json
-import tomllib
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from threading import Lock
@@ -23,7 +22,7 @@ from chainsim.users_protocols.external.child import Child, ChildFailure
 from consensus.declaring.external import command_of, name_of
 from consensus.declaring.lookup import is_external
 from scenarios.support import shell
-from scenarios.syntax.overrides import parse_setting
+from scenarios.syntax.overrides import Setting, parse_setting, parse_value
 
 PATH: Final = "consensus.protocol"
 """The field of a scenario that names its protocol."""
@@ -133,19 +132,14 @@ def cpu_ns() -> int:
     return wall_clock.children_cpu_ns() + sum(child.cpu_ns() for child in list(_idle.values()))
 
 
-def resolved(overrides: Iterable[str]) -> list[str]:
-    """Return the ``PATH=VALUE`` overrides, with ``setting(command)`` in place of each one that
-    selects an external protocol. That allows and starts its command."""
+def resolved(settings: Iterable[Setting]) -> tuple[Setting, ...]:
+    """Return the settings, with ``setting(command)`` in place of each one that selects an external
+    protocol. That allows and starts its command."""
     results = []
-    for override in map(parse_setting, overrides):
-        command = None
-        if override.field == PATH:
-            value = override.value
-            with suppress(tomllib.TOMLDecodeError):  # the value may or may not be a quoted string
-                value = str(tomllib.loads(f"value = {value}")["value"])
-            command = command_of(value)
-        results.append(override.text if command is None else setting(command))
-    return results
+    for given in settings:
+        command = command_of(str(parse_value(given.value))) if given.field == PATH else None
+        results.append(given if command is None else parse_setting(setting(command)))
+    return tuple(results)
 
 
 def resolved_name(protocol: str) -> str:

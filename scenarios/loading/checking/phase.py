@@ -161,16 +161,19 @@ def locate_errors(
     conflicts: frozenset[ScenarioError] = frozenset(),
 ) -> Iterator[ScenarioError]:
     """Point each error at the line or option that the user wrote, and add likely causes."""
-    read, by_hand = expanded.read, expanded.read.by_hand
+    read, applied = expanded.read, expanded.read.applied
     errors = with_root_cause(errors, read.document)
-    # Each step undoes one rewriting of the loader. `by_hand` is what the command's options added.
+    # Each step undoes one rewriting of the loader. `applied` is what the command's options added.
     errors = [expanded.placement.located(error) for error in errors]
     errors = [replace(error, path=expanded.short.written_path(error.path)) for error in errors]
     errors = [*_likely_causes(errors, expanded.data_files.summaries), *errors]
-    errors = _with_lines(errors, read.source, [*read.overridden, *by_hand.lines], conflicts)
+    errors = _with_lines(errors, read.source, [*read.overridden, *applied.lines], conflicts)
     if conflicts:
-        errors += (ScenarioError("--set", likely_cause) for likely_cause in read.lost_cities)
-    return by_hand.located(errors)
+        errors += (
+            ScenarioError(applied.wording.setting, likely_cause)
+            for likely_cause in read.lost_cities
+        )
+    return applied.located(errors)
 
 
 def _likely_causes(

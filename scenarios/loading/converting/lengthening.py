@@ -12,9 +12,10 @@ from typing import Final
 from msgspec.structs import replace
 
 from scenarios.derived_facts import recovery_us
-from scenarios.loading.reading.by_hand import FAULT, HandChanges
+from scenarios.loading.reading.applied_changes import AppliedChanges
 from scenarios.plan.openings import real_weeks_of
 from scenarios.schema import Scenario
+from scenarios.syntax.changes import Purpose
 from scenarios.tables.metrics import METRICS
 from scenarios.values.units import CLOCK_DAY_US
 from scenarios.workload.steady import Steady, drain_us
@@ -27,7 +28,7 @@ _LOAD_MARGIN_US: Final = 5_000_000
 
 def lengthen_run(
     scenario: Scenario,
-    changes: HandChanges,
+    changes: AppliedChanges,
     load_end_us: int,
     *,
     keeps_load: bool,
@@ -63,7 +64,9 @@ def lengthen_run(
         scenario = replace(scenario, duration=needed_us, lengthened_from=stated_us)
     if keeps_load and moments:
         # A search lengthens the first load, which would then overlap the loads after a pause.
-        scenario = _with_load_around(scenario, moments, may_pause=not changes.is_search)
+        scenario = _with_load_around(
+            scenario, moments, may_pause=Purpose.SEARCH not in changes.purpose
+        )
     return scenario
 
 
@@ -78,7 +81,7 @@ def lengthened_to(scenario: Scenario, load_end_us: int) -> Scenario:
     )
 
 
-def dilution_warnings(scenario: Scenario, changes: HandChanges) -> Iterator[str]:
+def dilution_warnings(scenario: Scenario, changes: AppliedChanges) -> Iterator[str]:
     """Warn if the scenario expects a minimum uptime, and an added fault may inflate that figure.
 
     With ``ends_with_work``, a run with shortened days is measured only until its last event. A late
@@ -89,8 +92,9 @@ def dilution_warnings(scenario: Scenario, changes: HandChanges) -> Iterator[str]
         for limit in scenario.expect.metric:
             if limit.name in ("uptime_ppm", "availability_ppm"):
                 yield (
-                    f"this run is measured until its last event, so a late {FAULT} can dilute "
-                    f'"{METRICS[limit.name].label}"; limit "time down", or set ends_with_work=false'
+                    f"this run is measured until its last event, so a late {changes.wording.fault} "
+                    f'can dilute "{METRICS[limit.name].label}"; limit "time down", or set '
+                    "ends_with_work=false"
                 )
 
 

@@ -16,7 +16,7 @@ from scenarios.errors import ScenarioError, ScenarioErrors
 from scenarios.faults import FAULTS, Fault
 from scenarios.files.references import Located
 from scenarios.files.summary import FileSummary
-from scenarios.loading.converting import lengthening, load_options
+from scenarios.loading.converting import lengthening, load_change
 from scenarios.loading.converting.day_guess import DayGuess
 from scenarios.loading.converting.default_timeouts import fit_timeouts
 from scenarios.loading.converting.funded_transfers import with_funded_transfers
@@ -40,6 +40,7 @@ from scenarios.plan.node_names import resolve_nodes
 from scenarios.plan.selectors import with_owners_resolved
 from scenarios.schema import Scenario
 from scenarios.syntax import shorthands
+from scenarios.syntax.changes import Purpose
 from scenarios.syntax.conversion import FAILED, Converter, Families, struct_type
 from scenarios.syntax.field_remedies import Homes, tables_by_field
 from scenarios.syntax.minor_units import from_minor, minor_codes
@@ -150,7 +151,7 @@ def expand_document(
     if not request.is_stored:
         short.note_origins(read.source)
     shorthands.default_to_clients(document)
-    if request.settings:
+    if request.changes.named_texts():
         check_depth(document, request.name)
 
     # Errors and warnings quote amounts as they were written, so those are noted before they change.
@@ -175,7 +176,7 @@ def expand_document(
     )
     refused = [*wrong_files, *wrong_limits]
     errors += refused
-    if not_text := undecodable(document, request.settings):
+    if not_text := undecodable(document, request.changes.named_texts()):
         raise ScenarioErrors(request.name, [*errors, *not_text])
     migration.state_business()
 
@@ -243,25 +244,25 @@ def convert_document(expanded: Expanded) -> Converted:
     if expanded.implies_end:
         # After an error the end is unknown. ``FAILED`` keeps later checks from reporting times as
         # lying beyond the end.
-        end_us: Any = FAILED if errors else implied_duration_us(scenario, read.by_hand.lines)
+        end_us: Any = FAILED if errors else implied_duration_us(scenario, read.applied.lines)
         scenario = msgspec.structs.replace(scenario, duration=end_us, awaits_steps=True)
     if not errors:
         _refuse_endless(scenario, read)
         scenario = expanded.migration.with_cities_and_market(scenario)
         if not read.request.is_stored:  # a past run keeps the start that it had
             scenario = with_funded_transfers(scenario)
-        # ``by_hand`` holds the command line's options. Apply them, and fit the duration to them.
-        scenario = load_options.apply(with_owners_resolved(scenario), read)
+        # Apply the last of the changes, the load, and fit the duration to them all.
+        scenario = load_change.apply(with_owners_resolved(scenario), read)
         scenario = lengthening.lengthen_run(
             scenario,
-            read.by_hand,
-            load_options.awaited_end_us(scenario, read),
-            keeps_load=read.by_hand.is_live or load_options.outlasts_faults(read),
+            read.applied,
+            load_change.awaited_end_us(scenario, read),
+            keeps_load=Purpose.LIVE in read.request.purpose or load_change.outlasts_faults(read),
             may_extend="duration" not in read.overridden,
         )
         _refuse_endless(scenario, read)  # an option may have lengthened the run
-        read.by_hand.note_fault_budget(scenario)
-        errors += read.by_hand.problems(scenario)
+        read.applied.note_fault_budget(scenario)
+        errors += read.applied.problems(scenario)
     return Converted(expanded, notation, scenario, tuple(errors))
 
 

@@ -1,7 +1,7 @@
 """The first phase of loading a scenario; ``read_file`` is its entry point.
 
 It parses the file, merges it over its *bases* (the files that it ``extends``), and applies the
-*overrides* from the command line, such as ``--set seed=3``. The result is still unvalidated TOML.
+caller's ``Changes``, whose settings are also called *overrides*. The result is unvalidated TOML.
 """
 
 from collections.abc import Iterable
@@ -12,11 +12,12 @@ import msgspec
 
 from scenarios.errors import ScenarioError
 from scenarios.files.summary import Report
-from scenarios.loading.reading.by_hand import HandChanges
+from scenarios.loading.reading.applied_changes import AppliedChanges
 from scenarios.loading.reading.overridden import lost_city_warnings
 from scenarios.loading.reading.saved_by import states_defaults
 from scenarios.loading.reading.sources import Source
 from scenarios.syntax import shorthands
+from scenarios.syntax.changes import Changes, Purpose
 from scenarios.syntax.overrides import Setting, apply
 from scenarios.syntax.raw import Raw, table_at
 from scenarios.tables.meanings import Meanings, Schema
@@ -27,7 +28,8 @@ class LoadRequest(msgspec.Struct, frozen=True):
 
     text: str
     name: str
-    settings: tuple[Setting, ...]
+    changes: Changes
+    purpose: Purpose
     folder: Path
     report: Report | None
     """Receives warnings, and a summary of each data file."""
@@ -47,8 +49,8 @@ class Read(msgspec.Struct, frozen=True):
 
     request: LoadRequest
     source: Source
-    by_hand: HandChanges
-    """The changes made by options such as ``--validators`` and ``--fault``."""
+    applied: AppliedChanges
+    """What the changes have added to the document, and the notes about them."""
     lost_cities: tuple[str, ...]
     """The warnings about overrides that discarded the validators' cities."""
     errors: tuple[ScenarioError, ...]
@@ -63,7 +65,7 @@ class Read(msgspec.Struct, frozen=True):
     @property
     def overridden(self) -> list[str]:
         """The paths that the overrides set."""
-        return [setting.field for setting in self.request.settings]
+        return [setting.field for setting in self.request.changes.all_settings()]
 
     def origin(self, path: str) -> Source | None:
         """The file that states the value at ``path``; None if an override does."""
@@ -98,20 +100,28 @@ def read_file(request: LoadRequest) -> Read:
     )
     document = source.document
     file_consensus = deepcopy(table_at(document, "consensus"))
-    by_hand = HandChanges(document)
-    by_hand.drop_expectations(source, request.settings)
+    applied = AppliedChanges(document, request.changes, request.purpose)
+    applied.prepare(source)
     errors: list[ScenarioError] = []
     lost_cities: list[str] = []
-    for setting in request.settings:
-        lost_cities += lost_city_warnings(document, setting)
-        if not by_hand.apply(setting):
-            errors += apply(document, [setting])
-        # Expand at once, so that ``validators=7`` can be followed by ``validators[0].city=...``.
-        shorthands.expand_validators(document)
-        shorthands.expand_latency(document)
-        shorthands.expand_contracts(document)
-    by_hand.read_fault_lines()
-    read = Read(request, source, by_hand, tuple(lost_cities), tuple(errors), file_consensus)
+
+    def apply_each(settings: Iterable[Setting]) -> None:
+        for setting in settings:
+            lost_cities.extend(lost_city_warnings(document, setting))
+            if setting.field.startswith("faults["):  # this needs an array of tables
+                applied.read_fault_lines()
+            errors.extend(apply(document, [setting]))
+            # Expand at once, so that a later setting can change a part of ``validators=7``.
+            shorthands.expand_validators(document)
+            shorthands.expand_latency(document)
+            shorthands.expand_contracts(document)
+
+    early, late = request.changes.early_and_late_settings()
+    apply_each(early)
+    applied.add()
+    apply_each(late)
+    applied.read_fault_lines()
+    read = Read(request, source, applied, tuple(lost_cities), tuple(errors), file_consensus)
     _note_stated_recovery(read)
     return read
 

@@ -21,7 +21,7 @@ def lost_node_slips(valid: Valid) -> Iterator[Slip]:
     scenario, source = valid.scenario, valid.read.source
     nodes = {node.id for node in (*scenario.validators, *scenario.observers)}
     for path, name in fault_selectors(scenario):
-        if name in nodes or path.partition(".")[0] in valid.read.by_hand.lines:
+        if name in nodes or path.partition(".")[0] in valid.read.applied.lines:
             continue
         if name in source.defining(path).node_ids and valid.read.origin(path):
             yield Slip(

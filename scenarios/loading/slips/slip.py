@@ -23,7 +23,7 @@ def is_users(valid: Valid, path: str) -> bool:
     """Whether a user wrote the value at ``path``, in a file or in an option of the command."""
     read = valid.read
     written = valid.expanded.short.written_path(path)
-    if path.partition(".")[0] in read.by_hand.lines or read.is_changed_at(written):
+    if path.partition(".")[0] in read.applied.lines or read.is_changed_at(written):
         return True
     source = read.origin(written)
     if source is None or source.is_by_user or source.text.startswith(COPY_HEADER):

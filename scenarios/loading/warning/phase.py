@@ -17,7 +17,7 @@ from scenarios.loading.converting import day_guess, lengthening
 from scenarios.loading.cross_field_rules.expect import limit_warnings
 from scenarios.loading.programmes.first_week import first_week_warnings
 from scenarios.loading.programmes.rollover import rollover_warnings
-from scenarios.loading.reading.by_hand import Note
+from scenarios.loading.reading.applied_changes import Note
 from scenarios.loading.reading.saved_by import (
     COPY_HEADER,
     STEADY_KINDS,
@@ -61,7 +61,7 @@ def report_scenario_warnings(valid: Valid, slips: list[str], report: Report) -> 
         for text in texts:
             report(valid.expanded.short.written_path(text))
 
-    for note in valid.read.by_hand.notes:  # on options such as ``--validators`` and ``--fault``
+    for note in valid.read.applied.notes:  # on options such as ``--validators`` and ``--fault``
         report(Note(note))
     report_as_written(valid.read.lost_cities)  # overrides that discarded the validators' cities
     # Keep each warning about data files in its place between the files' summaries.
@@ -175,7 +175,7 @@ WARNINGS: Final[tuple[WarningRule, ...]] = (
     lambda valid: rate_warnings(valid.scenario, valid.context),
     lambda valid: upgrade_warnings(valid.scenario),
     market_warnings,
-    lambda valid: lengthening.dilution_warnings(valid.scenario, valid.read.by_hand),
+    lambda valid: lengthening.dilution_warnings(valid.scenario, valid.read.applied),
     lambda valid: collateral_warnings(valid.scenario),
     permission_warnings,
     lambda valid: rollover_warnings(valid.scenario, valid.expanded.programmes.auctions),

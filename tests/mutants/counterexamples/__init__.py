@@ -19,6 +19,7 @@ from chainsim.users_protocols.external import commands
 from nodes.hostile_clients import ATTACKS
 from scenarios.loader import load
 from scenarios.schema import Scenario
+from scenarios.syntax.overrides import parse_setting
 
 FOLDER = Path(__file__).parent
 
@@ -46,7 +47,8 @@ class Counterexample(msgspec.Struct, frozen=True, kw_only=True):
     def load(self, source: str, *settings: str, has_bug: bool) -> Scenario:
         """Loads a scenario with the correct or the broken protocol."""
         if self.protocols is not None:
-            settings += tuple(commands.resolved([f"consensus.protocol={self.protocols[has_bug]}"]))
+            chosen = parse_setting(f"consensus.protocol={self.protocols[has_bug]}")
+            settings += tuple(setting.text for setting in commands.resolved([chosen]))
         return load(source, settings)
 
     def run(self, scenario: Scenario, *, has_bug: bool) -> Outcome:

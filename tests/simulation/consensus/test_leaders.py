@@ -301,7 +301,7 @@ def test_qbft_does_not_skip_the_last_running_leader_while_an_epoch_ends() -> Non
         "crash node=v0 at=1400ms",
     )
     settings = ["consensus.protocol=qbft", "validators=5", 'consensus.leaders=["v0", "v1"]']
-    scenario = load("explore-base", [*settings, *(f"--fault={fault}" for fault in faults)])
+    scenario = load("explore-base", settings, faults=faults)
     simulation = build(scenario)
     assert [check.name for check in simulation.run().checks if not check.ok] == []
     assert simulation.world.validators[2].node.committee.epoch == 1

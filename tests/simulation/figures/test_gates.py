@@ -19,9 +19,9 @@ from chainsim.results.judging.expectations import Facts, evaluate
 from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.build import build
 from chainsim.runs.follow_ups.baseline import shared_baseline
-from scenarios.loader import load, load_text
 from scenarios.tables.expect_spec import Expect
 from scenarios.tables.metrics import METRICS, PROGRAMME_PEAKS
+from tests.options import load, load_text
 from tests.properties.sales import auction
 from tests.simulation.markets import market_day
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-import chainsim
 from chainsim.report.wording.network.steady_load import load_limit_of
+from tests.options import api_run
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 
@@ -35,7 +35,7 @@ def load(rate, stop="5s"):
 
 
 def summary_of(text, *settings):
-    return chainsim.run(MARKET + text, settings, trace="off").summary
+    return api_run(MARKET + text, settings, trace="off").summary
 
 
 @pytest.mark.parametrize("rate", [5, 10], ids=["no request is late", "requests are late"])

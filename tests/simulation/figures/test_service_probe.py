@@ -13,8 +13,8 @@ from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.runs.follow_ups.needs import NOTHING, for_summary
 from chainsim.runs.follow_ups.service import monitor
 from chainsim.testing import CheckFailed, cluster
-from scenarios.loader import load_text
 from tests.cases import sized
+from tests.options import load_text
 from tests.unit.cli.printed import brief_words
 
 pytestmark = pytest.mark.slow

@@ -3,7 +3,8 @@
 import pytest
 
 from chainsim.runs.build import build
-from scenarios.loader import load, load_text, resolved_toml
+from scenarios.loader import resolved_toml
+from tests.options import load, load_text
 
 pytestmark = pytest.mark.slow
 

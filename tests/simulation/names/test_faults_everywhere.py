@@ -8,21 +8,28 @@ import pytest
 import chainsim as api
 from chainsim.dashboard.actions.commands import execute
 from chainsim.runs.build import build
+from chainsim.support.change_options import OPTIONS
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import WrongUse, cluster
 from chainsim.trace.records import MessageMoved
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF
-from scenarios.loader import load
-from scenarios.loading.reading.by_hand import example
+from scenarios.loading.reading.applied_changes import example
 from scenarios.loading.reading.fault_line import stated_fault_table
+from scenarios.syntax.changes import Purpose
 from scenarios.syntax.toml_writer import to_inline_toml
 from tests.cases import sized
+from tests.options import api_load, load
 from tests.unit.dashboard.support import live, until
 
 END_US = sized(5_500_000, 19_000_000)
 """The faults begin at 5 s, and most end at 15 s."""
-QUICK = ["consensus.signatures=fast", "workload[0].arrivals=even", "--typed="]
+QUICK = ["consensus.signatures=fast", "workload[0].arrivals=even"]
+
+
+def typed(*settings):
+    """The sandbox as it is after a typed command, without its shipped expectations."""
+    return load("sandbox", settings, purpose=Purpose.TYPED)
 
 
 def digest_of(scenario):
@@ -34,7 +41,7 @@ def digest_of(scenario):
 @cache
 def without_faults(*settings):
     """The scenario and its digest, which most kinds of fault share."""
-    scenario = load("sandbox", settings)
+    scenario = typed(*settings)
     return scenario, digest_of(scenario)
 
 
@@ -42,15 +49,15 @@ def without_faults(*settings):
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", [kind for kind in FAULTS if kind not in VERB_OF])
 def test_example_of_the_help_gives_the_same_run_everywhere(kind):
-    _, line, *size = shlex.split(example(kind))
+    _, line, *size = shlex.split(example(kind, OPTIONS))
     settings = [*QUICK, *(["=".join(size)] if size else [])]
     if "at=" not in line and kind != "stage":  # the interfaces differ in their default time
         line += " at=5s"
     table = stated_fault_table(line)
     base, base_digest = without_faults(*settings)
-    in_file = load("sandbox", [*settings, f"faults=[{to_inline_toml(table)}]"])
-    assert load("sandbox", [*settings, f"--fault={line}"]).faults == in_file.faults
-    assert load("sandbox", [*settings, f"faults=[{to_inline_toml(line)}]"]).faults == in_file.faults
+    in_file = typed(*settings, f"faults=[{to_inline_toml(table)}]")
+    assert typed(*settings, f"--fault={line}").faults == in_file.faults
+    assert typed(*settings, f"faults=[{to_inline_toml(line)}]").faults == in_file.faults
 
     prompt, kit = live(base), cluster(scenario=base)
     if kind not in ("stage", "late-start"):  # these two begin at time 0
@@ -135,7 +142,7 @@ def test_unclear_fault_is_refused(fields, message):
 )
 def test_unknown_kind_that_is_a_field_or_a_synonym_names_the_real_one(override, kind):
     with pytest.raises(Refused, match=f'(it is a field of|the kind for that is) "{kind}"'):
-        api.load("sandbox", [override])
+        api_load("sandbox", [override])
 
 
 def test_prompt_names_the_fault_that_has_an_unknown_command_as_a_field():
@@ -149,7 +156,7 @@ def test_quorum_of_a_cluster_follows_its_protocol_its_setting_and_its_members():
     assert cluster(6, quorum=3).quorum == 3
     network = cluster(5)
     assert network.quorum == 4
-    network = cluster(scenario=load("sandbox", ["--validators=5", *QUICK]))
+    network = cluster(scenario=typed("--validators=5", *QUICK))
     network.fault("remove-validator", node="Exchange B")
     network.run_for("20s")
     assert network.quorum == 3

@@ -2,13 +2,12 @@
 
 import pytest
 
-import chainsim as api
 from chainsim.dashboard.actions.commands import execute
 from chainsim.studies.stress.outages.targets import partly_tested_notes, target_selectors
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import cluster
-from scenarios.loader import load
 from scenarios.loading.reading.fault_line import read_fault_line
+from tests.options import api_load, load
 from tests.unit.dashboard.support import live, until
 
 GROWN = ["--validators=5", "consensus.signatures=fast"]
@@ -45,7 +44,7 @@ def test_position_in_an_option_keeps_its_meaning_beside_a_newcomer_with_that_id(
 def test_name_of_two_nodes_is_refused():
     twin = 'observers=[{id="spare", name="Exchange A", city="dubai"}]'
     with pytest.raises(Refused, match="is the name of exchange-a and spare; give one id"):
-        api.load("sandbox", [twin, '--fault=crash node="Exchange A"'])
+        api_load("sandbox", [twin, '--fault=crash node="Exchange A"'])
 
 
 @pytest.mark.slow

@@ -15,7 +15,7 @@ from chainsim.results.values.summary import RunSummary, from_json, to_json
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.support.text.quantities import plural, seconds
-from scenarios.loader import load, load_text
+from tests.options import load, load_text
 from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import live, note, screen, until, validator_rows
 

@@ -3,7 +3,7 @@
 import pytest
 
 import chainsim
-from scenarios.loader import load_text
+from tests.options import load_text
 from tests.unit.cli.printed import brief
 
 pytestmark = pytest.mark.slow

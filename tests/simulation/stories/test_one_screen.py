@@ -10,6 +10,7 @@ from chainsim.report.wording.outcome.verdict import counted_expectations
 from chainsim.results.values.summary import FaultLine
 from nodes.touched import Deeds
 from scenarios import loader
+from tests.options import load
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import brief, fits_one_screen, invoke
 
@@ -140,7 +141,7 @@ def test_lane_of_an_attack_ends_with_its_last_act(calm):
 
 @pytest.mark.slow
 def test_finality_explains_a_wait_that_outlasts_the_outage():
-    run = chainsim.run(loader.load("programme", ["--fault=crash node=primary at=5s for=10s"]))
+    run = chainsim.run(load("programme", ["--fault=crash node=primary at=5s for=10s"]))
     words = " ".join(brief(run.summary, run.scenario).split())
     outage, slowest, part = re.findall(r"(?:stopped for|slowest|including up to) ([\d.]+) s", words)
     assert float(outage) < float(part) <= float(slowest)
@@ -148,7 +149,7 @@ def test_finality_explains_a_wait_that_outlasts_the_outage():
 
 @pytest.mark.slow
 def test_money_that_still_waits_opens_the_summary_before_its_unfinished_steps():
-    run = chainsim.run(loader.load("programme", ["--fault=crash node=bank-a at=3s"]))
+    run = chainsim.run(load("programme", ["--fault=crash node=bank-a at=3s"]))
     words = " ".join(brief(run.summary, run.scenario).split())
     assert re.search(r"seed 1 [\d.]+ million USD remained open", words)
     assert "Bank A was absent (no result)" in words

@@ -14,8 +14,8 @@ from chainsim.runs.build import build
 from chainsim.runs.follow_ups.needs import NOTHING
 from chainsim.runs.replay import replay
 from chainsim.studies.planning.costs import measure
-from scenarios.loader import load_text
 from tests.cases import sized
+from tests.options import api_load, api_run, load_text
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 
@@ -30,7 +30,7 @@ OUTAGE = "--fault=crash nodes=v2,v3 at=5s for=10s"
 
 
 def load_test(rate, seconds, *settings, **options):
-    return chainsim.run("sandbox", [FAST, *settings], rate=rate, duration=f"{seconds}s", **options)
+    return api_run("sandbox", [FAST, *settings], rate=rate, duration=f"{seconds}s", **options)
 
 
 def first_load_alone(scenario):
@@ -54,12 +54,12 @@ def test_load_that_is_too_short_gets_its_verdict_from_a_longer_one(rate, keeps_u
 
 @pytest.mark.usefixtures("without_trials")
 def test_short_load_with_a_limit_gets_the_verdict_of_a_load_test():
-    test = chainsim.load("sandbox", [FAST, "--rate=12", "--duration=3s", *BLOCKS_OF_TEN])
+    test = api_load("sandbox", [FAST, "--rate=12", "--duration=3s", *BLOCKS_OF_TEN])
     alone = first_load_alone(test)
     assert (alone.keeps_up, alone.probed_us) == (None, None)
     assert alone.needs_us > alone.length_us
     assert alone.served_per_hour is not None
-    in_file = chainsim.run(test, ["load_test=false", "--limit=p99 < 60s"])
+    in_file = api_run(test, ["load_test=false", "--limit=p99 < 60s"])
     assert (in_file.summary.load.steady[0].keeps_up, in_file.exit_code) == (False, 1)
 
 
@@ -72,13 +72,13 @@ def test_load_without_a_verdict_is_not_slowed_by_one_retransmission():
 
 @pytest.mark.usefixtures("without_trials")
 def test_longer_load_without_a_verdict_leaves_the_recorded_rate(monkeypatch):
-    test = chainsim.load("sandbox", [FAST, "--rate=12", "--duration=3s", *BLOCKS_OF_TEN])
+    test = api_load("sandbox", [FAST, "--rate=12", "--duration=3s", *BLOCKS_OF_TEN])
     plain = first_load_alone(test)
     undecided = replace(plain, length_us=60 * SECOND, served_per_hour=1)
     monkeypatch.setattr(
         "chainsim.runs.follow_ups.loads.longer_load._run_prefixes", lambda *_, **_options: undecided
     )
-    load = chainsim.run(test).summary.load.steady[0]
+    load = api_run(test).summary.load.steady[0]
     assert (load.probed_us, load.served_per_hour) == (60 * SECOND, plain.served_per_hour)
 
 
@@ -112,7 +112,7 @@ def test_load_falls_behind_if_one_far_client_does():
     genesis = {"include": "none", "currencies": ["USD"], "parties": parties}
     scenario = steady((44, 1, 9), cities=["karachi"], genesis=genesis)
     settings = ["genesis.policies.request_window=1", "consensus.block_interval=50ms"]
-    run = chainsim.run(scenario, settings)
+    run = api_run(scenario, settings)
     load = run.summary.load.steady[0]
     assert run.summary.figures["load_p50"] < SECOND // 5
     assert load.keeps_up is False
@@ -154,7 +154,7 @@ def test_longer_load_keeps_up_only_after_two_passing_beginnings():
 
 def test_load_whose_client_returns_only_after_it_has_not_kept_up():
     crash = "--fault=crash node=bank-a at=2s for=6s"
-    test = chainsim.load("sandbox", [FAST, "--rate=10", "--duration=5s", crash])
+    test = api_load("sandbox", [FAST, "--rate=10", "--duration=5s", crash])
     load = first_load_alone(test)
     assert (load.keeps_up, load.open) == (None, 0)
 
@@ -181,7 +181,7 @@ def test_later_load_of_a_file_that_falls_behind_fails_a_limit_on_loads(
     seconds, limit, keeps_up, exit_code
 ):
     scenario = steady((2, 1, 4), (25, 5, 5 + seconds))
-    run = chainsim.run(scenario, [*BLOCKS_OF_TEN, f"--limit={limit}"])
+    run = api_run(scenario, [*BLOCKS_OF_TEN, f"--limit={limit}"])
     assert (run.summary.load.steady[1].keeps_up, run.exit_code) == (keeps_up, exit_code)
     assert ("behind" in run.summary.outcome.concerns) == (keeps_up is False)
 
@@ -189,7 +189,7 @@ def test_later_load_of_a_file_that_falls_behind_fails_a_limit_on_loads(
 @pytest.mark.parametrize("crash_at", ["2s", "12s"])
 def test_percentile_is_that_of_the_slowest_load(crash_at):
     crash = f"crash nodes=v0,v1 at={crash_at} for=3s"
-    run = chainsim.run(steady((5, 1, 5), (5, 11, 15), faults=[crash]), ["--limit=p99 < 1s"])
+    run = api_run(steady((5, 1, 5), (5, 11, 15), faults=[crash]), ["--limit=p99 < 1s"])
     assert run.summary.figures["load_p99"] == max(run.requests["finality_us"]) > 3 * SECOND
     assert run.exit_code == 1
 
@@ -200,7 +200,7 @@ def test_blocks_that_grow_to_a_steady_size_are_no_overload():
     settings = ["consensus.protocol=raft", "cpu.execute=500ms", "consensus.block_interval=2s"]
     settings += ["consensus.request_timeout=12s", "consensus.view_change_timeout=12s"]
     settings += ["consensus.block_max_txs=8", "workload[0].arrivals=even"]
-    run = chainsim.run(steady((1.4, 1, 71), duration="140s", validators=5, seed=112), settings)
+    run = api_run(steady((1.4, 1, 71), duration="140s", validators=5, seed=112), settings)
     assert run.summary.load.steady[0].keeps_up is None
 
 
@@ -222,7 +222,7 @@ def test_nothing_kept_up_after_a_fork():
 @pytest.mark.parametrize(("rate", "keeps_up"), [(5, None), (80, False)])
 @pytest.mark.usefixtures("without_trials")
 def test_every_load_has_a_row_whatever_its_verdict(rate, keeps_up):
-    summary = chainsim.run(steady((5, 1, 9), (rate, 4, 5)), ["cpu.execute=40ms"]).summary
+    summary = api_run(steady((5, 1, 9), (rate, 4, 5)), ["cpu.execute=40ms"]).summary
     assert summary.load.steady[1].keeps_up is keeps_up
     assert len(list(load_rows(summary))) == 2
 
@@ -238,7 +238,7 @@ def test_every_load_has_a_row_whatever_its_verdict(rate, keeps_up):
 def test_limit_that_covers_another_period_than_the_loads_gets_advice(loads, settings, advised):
     scenario = steady(*[(5, 1, 3), (9, 3, 5)][:loads])
     with warnings.catch_warnings(record=True, action="always") as caught:
-        chainsim.load(scenario, settings)
+        api_load(scenario, settings)
     advice = [str(warning.message) for warning in caught]
     assert [advised in text for text in advice] == ([True] if advised else [])
 
@@ -295,7 +295,7 @@ def test_uptime_of_the_sandbox_covers_its_load_unless_something_later_is_asked(s
 
 def test_file_that_states_its_own_lengthening_keeps_its_window():
     settings = ["stop_early=true", "lengthened_from=60s", OUTAGE, FAST]
-    assert chainsim.run("sandbox", settings).summary.service.length_us == 120 * SECOND
+    assert api_run("sandbox", settings).summary.service.length_us == 120 * SECOND
 
 
 @pytest.mark.parametrize("faults", [(), ("--fault=crash node=v3 at=2s for=60s",)])
@@ -307,7 +307,7 @@ def test_costs_of_a_saved_load_test_are_those_of_its_rate(tmp_path, faults):
 
 
 def test_costs_of_a_load_test_leave_out_the_minute_that_it_adds_to_a_file():
-    costs = measure(chainsim.load("quick", ["--rate=20", "--duration=8s", "stop_early=false"]))
+    costs = measure(api_load("quick", ["--rate=20", "--duration=8s", "stop_early=false"]))
     assert costs.final * SECOND / costs.virtual_time_us == pytest.approx(20, rel=0.08)
 
 

@@ -9,6 +9,7 @@ from chainsim.api.varying import cells
 from chainsim.report.wording.network.steady_load import load_limit_of
 from chainsim.results.values.steady_load import WINDOW_SETTING
 from chainsim.studies.planning.measuring import measure
+from tests.options import api_load
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 
@@ -107,6 +108,6 @@ def test_busy_resource_is_reported_although_no_relief_helps(monkeypatch):
 
 
 def test_row_of_a_table_has_the_bottleneck_of_the_single_run():
-    row = measure(chainsim.load(NETWORK, [*BLOCKS_OF_FIVE, "--rate=9", "--duration=3s"]), ())
+    row = measure(api_load(NETWORK, [*BLOCKS_OF_FIVE, "--rate=9", "--duration=3s"]), ())
     assert row.bottleneck == load_of(9, *BLOCKS_OF_FIVE).bottleneck
     assert dict(cells(row))["bottleneck_is_tested"] is True

@@ -6,13 +6,16 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.cli.write_and_run.by_hand import lengthen_for_dashboard
+from chainsim.cli.write_and_run import run as run_command
+from chainsim.support.change_options import OPTIONS
 from scenarios.faults import FAULTS
-from scenarios.loader import brief_toml, load, load_text
-from scenarios.loading.reading.by_hand import example, with_options
+from scenarios.loader import brief_toml
+from scenarios.loading.reading.applied_changes import example
 from scenarios.loading.reading.fault_line import read_fault_line
 from scenarios.plan.submissions import plan_of
+from scenarios.schema import Scenario
 from scenarios.workload.trades import Trades
+from tests.options import load, load_text
 from tests.unit.cli.conftest import Chainsim
 
 
@@ -44,7 +47,7 @@ def test_line_gives_the_same_fault_as_a_table(line: str, fields: str) -> None:
 
 @pytest.mark.parametrize("kind", FAULTS)
 def test_example_of_each_kind_is_valid_and_can_be_saved(kind: str) -> None:
-    words = shlex.split(example(kind))
+    words = shlex.split(example(kind, OPTIONS))
     scenario = load("sandbox", map("=".join, zip(words[::2], words[1::2], strict=True)))
     assert [fault.kind for fault in load_text(brief_toml(scenario)).faults] == [kind]
 
@@ -73,14 +76,28 @@ def test_too_many_byzantine_validators_may_run_and_their_fork_fails(chainsim: Ch
 
 
 def test_set_can_drop_the_old_faults_and_change_the_new_one() -> None:
-    overrides = with_options(["faults=[]", "faults[0].at=2s"], [], ["pause"])
+    overrides = ["faults=[]", "faults[0].at=2s", "--fault=pause"]
     (fault,) = load("primary-crash", overrides).faults
     assert (fault.kind, fault.at) == ("pause", 2_000_000)
 
 
-def test_sandbox_pays_for_half_an_hour_in_the_dashboard(monkeypatch: pytest.MonkeyPatch) -> None:
+def watched(monkeypatch: pytest.MonkeyPatch, *arguments: str) -> Scenario:
+    """The scenario that ``run --live`` would show in a terminal."""
+    loaded = []
+
+    def keep(_request: object, _source: str, scenario: Scenario) -> None:
+        loaded.append(scenario)
+        raise InterruptedError
+
     monkeypatch.setattr("chainsim.dashboard.drawing.terminal.usable", lambda: True)
-    assert load("sandbox", lengthen_for_dashboard(())).workload[0].stop >= 30 * 60_000_000
+    monkeypatch.setattr(run_command, "_run", keep)
+    with pytest.raises(InterruptedError):
+        run_command.command.main([*arguments, "--live"], standalone_mode=False)
+    return loaded[0]
+
+
+def test_sandbox_pays_for_half_an_hour_in_the_dashboard(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert watched(monkeypatch).workload[0].stop >= 30 * 60_000_000
 
 
 @pytest.mark.parametrize("name", ["sandbox", "programme", "quick"])
@@ -134,6 +151,8 @@ def test_comparison_of_sizes_prints_commands_with_the_options(chainsim: Chainsim
         ("run --fault crsh", 'did you mean "crash"'),
         ("run --fault byzantine", "behaviour=equivocate"),
         ("run --validators 3 --fault 'crash exchange-b'", "keep more validators"),
+        ("validate quick --set=--typed=", "--typed: unknown field"),
+        ("run quick --set=--fault=crash", "--fault: unknown field"),
         ("seats quick --fault crash", "an option of `chainsim run`"),
     ],
 )
@@ -200,8 +219,7 @@ def test_first_attempts_name_the_live_programme(chainsim: Chainsim, command: str
 def test_live_programme_outlasts_a_late_fault(
     monkeypatch: pytest.MonkeyPatch, at: str, loads: int
 ) -> None:
-    monkeypatch.setattr("chainsim.dashboard.drawing.terminal.usable", lambda: True)
-    scenario = load("programme", with_options(lengthen_for_dashboard(()), [], [f"crash at={at}"]))
+    scenario = watched(monkeypatch, "programme", f"--fault=crash at={at}")
     assert scenario.duration > scenario.faults[0].at
     assert scenario.workload[0].stop >= 30 * 60_000_000
     assert sum(isinstance(each, Trades) for each in scenario.workload) == loads

@@ -18,7 +18,7 @@ from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.trace import shared_start
 from chainsim.trace.recorder import read_trace
 from chainsim.trace.records import Record
-from scenarios.loader import load
+from tests.options import load
 from tests.unit.cli.conftest import SMALL, Chainsim
 from tests.unit.cli.stress_market import MARKET
 

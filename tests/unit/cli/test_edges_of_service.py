@@ -7,7 +7,8 @@ import pytest
 
 from chainsim import run
 from chainsim.report.pages.tables import key_figures
-from scenarios.loader import load_text, resolved_toml
+from scenarios.loader import resolved_toml
+from tests.options import load_text
 
 pytestmark = pytest.mark.slow
 

@@ -7,7 +7,8 @@ import pytest
 import chainsim as api
 from chainsim.testing import cluster
 from scenarios.errors import ScenarioErrors
-from scenarios.loader import brief_toml, load, load_text, resolved_toml
+from scenarios.loader import brief_toml, resolved_toml
+from tests.options import load, load_text
 
 pytestmark = pytest.mark.slow
 

@@ -8,9 +8,10 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim as api
-from chainsim.cli.write_and_run import load_options
+from chainsim.cli.write_and_run import rate_options
 from chainsim.report.wording.summary.rows import load_rows
-from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
+from scenarios.loader import ScenarioErrors, resolved_toml
+from tests.options import api_run, load, load_text
 from tests.unit.cli.conftest import SMALL, Chainsim
 from tests.unit.cli.printed import brief_words
 
@@ -111,7 +112,7 @@ def test_wrong_load_is_refused_before_any_run(chainsim: Chainsim, arguments, mes
 
 @pytest.mark.parametrize(("rates", "warns"), [("2,500/s", True), ("500,3000", False)])
 def test_list_that_reads_as_one_number_keeps_its_rates_and_gets_a_warning(capsys, rates, warns):
-    values, _ = load_options._rates(rates)
+    values, _ = rate_options._rates(rates)
     assert len(values) == 2
     assert ("comma" in capsys.readouterr().err) == warns
 
@@ -136,7 +137,7 @@ def test_row_of_a_load_gives_its_verdict_and_its_limit(golden):
     ]
     parts = []
     for market, rate, settings in cases:
-        run = api.run(market, [*CHEAP[1::2], *settings], rate=rate, duration="2s")
+        run = api_run(market, [*CHEAP[1::2], *settings], rate=rate, duration="2s")
         (row,) = load_rows(run.summary)
         parts.append(f"# {market} {' '.join(settings)}".rstrip() + f"\n{row.text}\n")
     golden("load-rows.txt", "\n".join(parts))
@@ -146,7 +147,7 @@ def test_row_of_a_load_gives_its_verdict_and_its_limit(golden):
 @pytest.mark.filterwarnings("ignore")
 def test_row_of_a_load_test_stays_on_a_full_screen():
     faults = [f"--fault=crash node=v{n % 4} at={2 + n}s for=3s" for n in range(6)]
-    run = api.run("sandbox", [*CHEAP[1::2], *HUGE_PAYMENTS, *faults], rate=20, duration="4s")
+    run = api_run("sandbox", [*CHEAP[1::2], *HUGE_PAYMENTS, *faults], rate=20, duration="4s")
     printed = brief_words(run.summary, run.scenario)
     assert " more " in printed
     assert words(next(load_rows(run.summary)).text) in printed

@@ -8,6 +8,7 @@ from chainsim.api.loading import load
 from chainsim.cli.write_and_run.real_run import first_transaction_note, length_note
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
+from scenarios.syntax.changes import Changes, Purpose
 
 pytestmark = pytest.mark.slow
 
@@ -20,7 +21,7 @@ def template(chainsim, tmp_path) -> str:
 
 
 def note(source: str, *overrides: str) -> str:
-    return length_note(load(source, overrides), source, overrides)
+    return length_note(load(source, overrides), source, Changes.of(overrides), Purpose.RUN)
 
 
 def test_the_template_gets_advice_that_shortens_it(chainsim, template):

@@ -16,6 +16,7 @@ from chainsim.dashboard.model.scene import Statement
 from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load, load_text
+from scenarios.syntax.changes import Purpose
 from tests.simulation.steps.offer_market import market as offers_market
 from tests.simulation.steps.offer_market import order
 from tests.simulation.steps.role_market import travelling
@@ -165,7 +166,7 @@ def test_a_verb_interrupts_skipped_hours_and_waits_for_its_crashed_sender() -> N
 
 
 def test_a_typed_command_drops_the_shipped_expectations() -> None:
-    own_expect = load("quick", ["--typed="]).expect
+    own_expect = load("quick", purpose=Purpose.TYPED).expect
     app = App(LiveRun(load("quick"), Recorder, own_expect=own_expect), 1_000)
     command(app, "crash primary for 5s")
     assert_repeats(app)

@@ -20,9 +20,10 @@ from chainsim.runs.replay import replay
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder
-from scenarios.loader import load
 from scenarios.schema import Scenario
+from scenarios.syntax.changes import Purpose
 from tests.cases import sized
+from tests.options import load
 from tests.unit.dashboard.support import (
     finish,
     in_view,
@@ -104,7 +105,7 @@ def test_typed_verb_that_spoils_a_balance_fails_there_and_in_the_saved_file(tmp_
 
 def test_typed_command_drops_only_the_shipped_expectations_until_it_is_undone() -> None:
     limit = "--limit=longest outage <= 1s"
-    scenario, own = load("quick", [limit]), load("quick", [limit, "--typed="]).expect
+    scenario, own = load("quick", [limit]), load("quick", [limit], purpose=Purpose.TYPED).expect
     run = LiveRun(scenario, Recorder, own_expect=own)
     assert "usual results are no longer required" in execute(run, "crash v1", None)
     assert (run.scenario.expect.min_height, len(run.scenario.expect.metric)) == (None, 1)
@@ -170,7 +171,8 @@ def test_rewinding_frees_earlier_executions_and_scans_nothing_older(
 
 
 def test_header_says_that_the_duration_was_extended() -> None:
-    app = App(LiveRun(market("--live=45m"), Recorder, is_lengthened=True), 1_000)
+    scenario = load("programme", ["consensus.signatures=fast"], purpose=Purpose.LIVE)
+    app = App(LiveRun(scenario, Recorder, is_lengthened=True), 1_000)
     assert "until 2027-03-01 00:45:00 (extended by --live)" in screen(app, 200, 60)
 
 

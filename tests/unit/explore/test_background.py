@@ -10,7 +10,7 @@ from chainsim.explore.sweep.outcome import judges, run_scenario
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageRefused, Reached
 from consensus.pbft.replica import Replica
-from scenarios.loader import load
+from tests.options import load
 
 SECOND_US = 1_000_000
 HONEST = {"v0", "v1", "v2"}

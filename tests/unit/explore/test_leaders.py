@@ -15,10 +15,11 @@ from chainsim.explore.sweep.untried import faults_not_drawn, never_seen
 from chainsim.testing.random_scenarios.generator import generate
 from consensus.pbft.replica import Replica
 from scenarios.errors import ScenarioErrors
-from scenarios.loader import load, load_text, resolved_toml
+from scenarios.loader import resolved_toml
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.market.committee import keyless_committee
 from tests.cases import sized
+from tests.options import load, load_text
 from tests.unit.explore.support import a_job
 
 pytestmark = pytest.mark.slow

@@ -4,11 +4,11 @@ import pytest
 
 from consensus.settings import EpochSettings, Settings
 from scenarios.errors import ScenarioErrors
-from scenarios.loader import brief_toml, load_text, resolved_toml
-from scenarios.loading.reading.by_hand import VALIDATORS
+from scenarios.loader import brief_toml, resolved_toml
 from scenarios.loading.warning.retuning import prepare_change
 from scenarios.market.committee import keyless_committee
 from scenarios.plan.seats import planned_retunings
+from tests.options import load_text
 
 SECOND_US = 1_000_000
 NETWORK = """
@@ -150,7 +150,7 @@ def test_older_rules_refuse_the_growth_of_two_validators_on_loading():
 def test_a_smaller_network_may_not_drop_a_new_leader():
     text = NETWORK + 'steps = [{ configure = { leaders = ["ministry", "exchange-b"] } }]'
     with pytest.raises(ScenarioErrors, match=r'leaders\[1\]: --validators removes "exchange-b"'):
-        load_text(text, overrides=[f"{VALIDATORS}=3"])
+        load_text(text, overrides=["--validators=3"])
 
 
 def test_a_script_cannot_lock_the_chain_either():

@@ -5,8 +5,9 @@ import re
 import pytest
 
 from chainsim.studies.stress.outages.planned import read_outage
-from scenarios.loader import ScenarioErrors, load_text
+from scenarios.loader import ScenarioErrors
 from scenarios.plan.submissions import plan_of
+from tests.options import load_text
 from tests.points import point_of
 from tests.unit.scenarios.brief_market import DAY, HOUR, market, text
 

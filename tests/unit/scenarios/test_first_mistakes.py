@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 
 from scenarios.errors import ScenarioErrors
-from scenarios.loader import load, load_text
 from scenarios.loading.reading.fault_line import read_fault_line
 from scenarios.support.data_files import shipped_text
+from tests.options import load, load_text
 
 MARKET = 'schema = 6\nname = "mine"\nextends = "programme"\nreplace = ["workload", "expect"]\n'
 AUCTION = """

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from scenarios.loader import load, load_text
+from tests.options import load, load_text
 
 
 def saved(folder: Path, name: str, text: str) -> str:

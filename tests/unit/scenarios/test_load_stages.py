@@ -6,9 +6,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml
+from scenarios.loader import ScenarioErrors, brief_toml, resolved_toml
 from scenarios.values.units import HOUR_US, SECOND_US
 from scenarios.workload.rate_profile import LoadStage, RateProfile
+from tests.options import load, load_text
 from tests.unit.scenarios.bare_market import plan
 
 RAMP = (
@@ -91,13 +92,16 @@ def test_an_overriding_rate_gives_a_level_load_of_the_same_length(override):
     assert (level.stages, level.rate, level.stop) == (None, 5 * 3600, 15 * SECOND_US)
 
 
-@pytest.mark.parametrize("override", [f"workload[0].stages={RAMP}", "--stage=2s:10,10s:110/s,2s:0"])
-def test_overriding_stages_replace_the_rate_and_the_stop(override):
-    assert scenario('rate = "1/s"\nstop = "3s"', override).workload == scenario().workload
+@pytest.mark.parametrize(
+    "overrides",
+    [[f"workload[0].stages={RAMP}"], ["--stage=2s:10", "--stage=10s:110/s", "--stage=2s:0"]],
+)
+def test_overriding_stages_replace_the_rate_and_the_stop(overrides):
+    assert scenario('rate = "1/s"\nstop = "3s"', *overrides).workload == scenario().workload
 
 
 def test_the_option_lengthens_the_run_and_opens_the_windows_of_the_sandbox():
-    loaded = load("sandbox", ["--stage=1m:1,2m:30/m"])
+    loaded = load("sandbox", ["--stage=1m:1", "--stage=2m:30/m"])
     assert (loaded.workload[0].stop, loaded.duration) == (181 * SECOND_US, 241 * SECOND_US)
     assert (loaded.load_test, loaded.genesis.policies.request_window) == (True, 512)
 
@@ -120,7 +124,7 @@ def test_the_option_lengthens_the_run_and_opens_the_windows_of_the_sandbox():
         ('stages = [{ for = "0s", rate = "1/s" }]', [], "workload[0].stages[0].for"),
         ('stages = [{ for = "5", rate = "1/s" }]', [], "workload[0].stages[0].for"),
         ('stages = [{ for = "5s", rate = 100 }]', [], "workload[0].stages[0].rate"),
-        (STAGED, ["--stage=5s:1,100"], '--stage "100"'),
+        (STAGED, ["--stage=5s:1", "--stage=100"], '--stage "100"'),
         (STAGED, ["--stage=5s:-1"], '--stage "5s:-1"'),
         (STAGED, ["--stage=0s:1"], '--stage "0s:1"'),
         (STAGED, ["--stage=5s:0"], '--stage "5s:0"'),

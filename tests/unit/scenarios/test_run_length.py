@@ -4,8 +4,9 @@ import pytest
 
 import chainsim
 from chainsim.api import loading
-from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
+from scenarios.loader import ScenarioErrors, resolved_toml
 from scenarios.values.units import parse_duration
+from tests.options import load, load_text
 
 MILLENNIUM = "duration=1000y"
 

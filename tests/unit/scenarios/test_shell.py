@@ -2,9 +2,10 @@
 
 import pytest
 
+from chainsim.support.change_options import as_options
 from scenarios import loader
-from scenarios.loading.reading.by_hand import as_option
 from scenarios.support import shell
+from scenarios.syntax.changes import Changes
 
 
 @pytest.fixture(params=["cmd", "powershell"])
@@ -20,11 +21,13 @@ class TestBothShellsOfWindows:
 
     @pytest.mark.parametrize("override", ['faults=[{kind="crash"}]', 'owners."A Group".mttr=1h'])
     def test_an_override_gets_the_single_quotes_of_toml(self, override):
-        assert as_option(override) == '--set "{}"'.format(override.replace('"', "'"))
+        assert as_options(Changes.of([override])) == [
+            '--set "{}"'.format(override.replace('"', "'"))
+        ]
 
     @pytest.mark.parametrize("override", ['title="it\'s"', r'title="a\tb"', 'title=a "b"'])
     def test_an_override_keeps_double_quotes_that_decide_its_value(self, override):
-        assert as_option(override) == f"--set {shell.quote(override)}"
+        assert as_options(Changes.of([override])) == [f"--set {shell.quote(override)}"]
 
     @pytest.mark.parametrize(
         ("command", "words"),

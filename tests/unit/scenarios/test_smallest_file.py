@@ -10,7 +10,8 @@ import chainsim
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.testing import cluster
 from nodes.ledger.versions import LATEST_RULES
-from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml
+from scenarios.loader import ScenarioErrors, brief_toml, resolved_toml
+from tests.options import load, load_text
 
 SECOND = 1_000_000
 PARTIES = 'parties = ["alice", "bob"]\n'

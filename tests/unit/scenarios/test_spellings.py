@@ -5,10 +5,11 @@ from contextlib import suppress
 import pytest
 
 from chainsim.support.wall_clock import all_threads_cpu_s
-from scenarios.loader import ScenarioErrors, load, load_text
+from scenarios.loader import ScenarioErrors
 from scenarios.loading.converting.limits import read_limit
 from scenarios.places.cities import matrix_names
 from scenarios.syntax.overrides import parse_setting
+from tests.options import load, load_text
 
 PLAIN = """
 schema = 6

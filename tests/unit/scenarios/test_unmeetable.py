@@ -2,8 +2,9 @@
 
 import pytest
 
-from scenarios.loader import ScenarioErrors, load_text
-from scenarios.loading.reading.by_hand import Note
+from scenarios.loader import ScenarioErrors
+from scenarios.loading.reading.applied_changes import Note
+from tests.options import load_text
 
 pytestmark = pytest.mark.slow
 

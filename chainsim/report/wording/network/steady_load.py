@@ -13,8 +13,8 @@ from typing import Final, NamedTuple
 
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.steady_load import WINDOW_SETTING, Delay, ServedLoad
+from chainsim.support.change_options import OPTIONS
 from chainsim.support.text.quantities import format_rate, long_duration
-from scenarios.loading.reading.by_hand import DURATION
 from scenarios.tables.metrics import LOAD_PERCENTILES
 from scenarios.values.units import SECOND_US
 
@@ -143,7 +143,9 @@ def falls_behind_text(load: ServedLoad) -> str:
 def _verdict(load: ServedLoad, moment: Callable[[int], str]) -> str:
     """Says whether the network kept up, or which duration to try if the load was too short."""
     if load.needs_us:
-        return f"{TOO_SHORT} whether it keeps up; try {DURATION} {load.needs_us // SECOND_US}s"
+        return (
+            f"{TOO_SHORT} whether it keeps up; try {OPTIONS.duration} {load.needs_us // SECOND_US}s"
+        )
     if not load.kept_up_us:
         return falls_behind_text(load)
     is_after_fault = load.kept_up_us < (load.probed_us or load.length_us)

@@ -24,8 +24,9 @@ from chainsim.studies.planning.capacity.limit import Limit
 from chainsim.studies.planning.capacity.probe import is_uniform, probe_of
 from chainsim.studies.planning.measuring import bottleneck_by_trial, measure
 from chainsim.studies.planning.variation import Point, RunRow
+from chainsim.support.change_options import OPTIONS
 from chainsim.support.exit_codes import Refused
-from scenarios.loading.converting.load_options import MAX_IMPLIED_COUNT, too_long_problem
+from scenarios.loading.converting.load_change import MAX_IMPLIED_COUNT, too_long_problem
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import setting_of
@@ -138,7 +139,8 @@ class Trials:
         assert isinstance(main, Steady)
         count = main.steady_count(hours_of(scenario), real_weeks_of(scenario))
         if self._has_size_limit and count > MAX_IMPLIED_COUNT:
-            raise Refused(f"the search can't go on: {too_long_problem(main.rate, count)}")
+            problem = too_long_problem(main.rate, count, OPTIONS)
+            raise Refused(f"the search can't go on: {problem}")
 
     def try_value(self, value: str, first_us: int = 0, *, confirm: bool = False) -> Steps[bool]:
         """Tries a value, records its trial, and returns whether the value passed.

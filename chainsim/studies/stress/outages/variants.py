@@ -20,23 +20,23 @@ from chainsim.studies.planning.variation import (
     RunRow,
     require_small_grid,
     setting_combinations,
-    texts_of,
 )
 from chainsim.studies.stress.outages.planned import CITY, PlannedOutage
 from chainsim.studies.stress.outages.ranges import expanded, is_range
 from chainsim.studies.stress.outages.untried import Gap, untried_starts
 from chainsim.studies.stress.ranking import BY_MONEY, BY_WAIT
 from chainsim.studies.stress.screening.refusals import screening_obstacle
+from chainsim.support.change_options import as_options
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.users_protocols.external.commands import exec_flag
 from scenarios.faults.base import Fault
 from scenarios.loading.converting.moved_outages import with_moved_outages
-from scenarios.loading.reading.by_hand import as_option
 from scenarios.market.genesis import has_assets
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
-from scenarios.syntax.overrides import setting_of
+from scenarios.syntax.changes import Changes
+from scenarios.syntax.overrides import quote_override, setting_of
 from scenarios.tables.metric_text import figure_named
 from scenarios.tables.metrics import MONEY_FIGURES
 from scenarios.values.units import MINUTE_US
@@ -59,7 +59,7 @@ since they are incomplete until the ranges supply their target and start."""
 _LONG_CRASH: Final = 'faults=[{kind="crash",for="2h"}]'
 NEEDS_FAULT: Final = (
     "A stress test moves a fault that has `for`, and no `until` or `when`. To replace the "
-    f"scenario's faults with one, add {as_option(_LONG_CRASH)}, and vary both "
+    f"scenario's faults with one, add --set {quote_override(_LONG_CRASH)}, and vary both "
     'faults[0].node and faults[0].at. The kind "isolate" cuts the target off the network.'
 )
 
@@ -200,20 +200,13 @@ class Variants:
         return f"{text}; --screen (screen=True in Python) runs only the worst in full"
 
     def command(
-        self,
-        start: str,
-        fixed: Sequence[str],
-        row: RunRow,
-        *,
-        seeded: bool,
-        complete: Callable[[Point], Sequence[str]] = texts_of,
+        self, start: str, changes_for: Callable[[Point], Changes], row: RunRow, *, seeded: bool
     ) -> str:
         """The command line that repeats one run. ``start`` ends with the scenario's name, and
-        ``fixed`` are the overrides of all runs. ``complete`` turns a combination into overrides."""
-        implied = texts_of((*self._sites(row.settings), *self._implied))
-        overrides = (*fixed, *complete(row.settings), *implied)
-        settings = map(as_option, overrides)
-        words = " ".join((start, *settings, *([f"--seed {row.seed}"] if seeded else [])))
+        ``changes_for`` gives all the changes of a combination's run."""
+        implied = (*self._sites(row.settings), *self._implied)
+        changes = changes_for(row.settings).with_settings(implied)
+        words = " ".join((start, *as_options(changes), *([f"--seed {row.seed}"] if seeded else [])))
         return words + exec_flag(self.scenarios[row.settings].consensus.protocol)
 
 

@@ -1,14 +1,11 @@
-"""Applies *changes by hand* to a scenario: options such as ``--validators`` and ``--fault``, and
-commands typed into the dashboard.
+"""Applies the validators, faults and limits of a ``Changes`` to the *document*, the parsed file.
 
-Such a change drops the expectations of a shipped scenario; see ``shipped_expectations``.
-
-The options reach the loader among the *overrides* (the ``--set`` values), as ``--validators=10``
-and ``--fault=LINE``, so that all code that passes overrides on supports them. A fault's *line* is
-its short form, such as "crash v1". The *document* is the parsed TOML file.
+A *change by hand* is one of validators, faults or load, or a command typed into the dashboard. It
+drops the expectations of a shipped scenario; see ``shipped_expectations``. A fault's *line* is its
+short form, such as "crash v1".
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from itertools import count, cycle, islice
 from typing import Any, Final
 
@@ -21,36 +18,17 @@ from scenarios.loading.reading.sources import Source
 from scenarios.plan.clients import fault_selectors
 from scenarios.plan.node_names import NodeNames
 from scenarios.schema import Scenario
-from scenarios.support import shell
 from scenarios.support.short_lists import join_capped
-from scenarios.syntax.changes import Changes, Overrides
+from scenarios.syntax.changes import SANDBOX, Changes, Purpose, Wording
 from scenarios.syntax.conversion import entries
-from scenarios.syntax.overrides import Setting, parse_setting, quote_override
+from scenarios.syntax.overrides import quote_override
 from scenarios.syntax.raw import array_at, tables
 from scenarios.syntax.shorthands import node_ids
 from scenarios.verbs.spec import Verb
 from scenarios.workload.verbs import Verbs
 
-SANDBOX: Final = "sandbox"
-"""The shipped market for runs that name no scenario."""
-
-VALIDATORS: Final = "--validators"
-FAULT: Final = "--fault"
-RATE: Final = "--rate"
-DURATION: Final = "--duration"
-STAGE: Final = "--stage"
-LOAD_OPTIONS: Final = (RATE, DURATION, STAGE)
-"""These change the first workload that has a rate; see ``load_options``."""
-LIMIT: Final = "--limit"
-"""``--limit=TEXT`` adds an expectation."""
-TYPED: Final = "--typed"
-"""``--typed=`` loads a scenario with the expectations that remain after a typed command."""
-SEARCH: Final = "--search"
-"""``--search=`` loads a scenario for a search for capacity, which changes one of its settings."""
-SWEEP: Final = "--sweep"
-"""``--sweep=`` loads a scenario for a sweep, which adds random faults to it."""
-LIVE: Final = "--live"
-"""``--live=45m`` sets the duration of a watched run. A fault that comes later may extend it."""
+LIVE_DURATION: Final = "45m"
+"""The duration of a run that is loaded to be watched. A fault that comes later may extend it."""
 DEFAULT_AT: Final = "5s"
 """The time at which an added fault begins, unless its line states one."""
 
@@ -64,120 +42,73 @@ def changed_by_hand(scenario: Scenario) -> Scenario:
     return replace(scenario, expect=replace(scenario.expect, changed_by_hand=True))
 
 
-def with_options(
-    overrides: Sequence[str], sizes: Sequence[str], faults: Sequence[str]
-) -> tuple[str, ...]:
-    """Inserts ``--validators`` and ``--fault`` among the overrides.
-
-    They come after the last ``--set`` that replaces the validators, the faults or the start date,
-    so that they build on its result. A later ``--set`` can then still change what they added.
-    """
-    added = [f"{FAULT}={line}" for line in faults]
-    if len(sizes) == 1:  # for several sizes, the caller makes one run each
-        added.insert(0, f"{VALIDATORS}={sizes[0]}")
-    place = 0
-    for index, override in enumerate(overrides):
-        if parse_setting(override).field in ("validators", "faults", "calendar.start"):
-            place = index + 1
-    return (*overrides[:place], *added, *overrides[place:])
-
-
-def as_texts(overrides: Overrides) -> tuple[str, ...]:
-    """The changes as overrides."""
-    changes = Changes.of(overrides)
-    load = {RATE: changes.load.rate, DURATION: changes.load.duration}
-    load[STAGE] = ",".join(changes.load.stages) or None
-    sizes = [] if changes.validators is None else [str(changes.validators)]
-    return (
-        *(f"{option}={value}" for option, value in load.items() if value is not None),
-        *with_options([it.text for it in changes.all_settings()], sizes, changes.faults),
-        *(f"{LIMIT}={text}" for text in changes.limits),
-    )
-
-
-def as_option(override: str) -> str:
-    """An override as the command line has it."""
-    setting = parse_setting(override)
-    if setting.path in (VALIDATORS, FAULT, *LOAD_OPTIONS):
-        return shell.join((setting.path, setting.value))
-    return f"--set {quote_override(override)}"
-
-
-def example(kind: str) -> str:
+def example(kind: str, wording: Wording) -> str:
     """The options that try a kind of fault in the sandbox."""
     from scenarios.loading.reading.fault_line import EXAMPLES
 
-    option = f'{FAULT} "{kind} {EXAMPLES[kind]}"'
+    option = f'{wording.fault} "{kind} {EXAMPLES[kind]}"'
     needs_spare = kind in ("remove-validator", "proactive-recovery")
-    return f"{option} {VALIDATORS} 5" if needs_spare else option
+    return f"{option} {wording.validators} 5" if needs_spare else option
 
 
-class HandChanges:
-    """Applies the options to a parsed scenario file, and traces later errors back to them."""
+class AppliedChanges:
+    """Applies changes to a parsed scenario file, and traces later errors back to them."""
 
-    def __init__(self, document: dict[str, Any]) -> None:
+    def __init__(self, document: dict[str, Any], changes: Changes, purpose: Purpose) -> None:
         self._document: Final = document
-        self._is_changed = False
+        self._changes: Final = changes
+        self.purpose: Final = purpose
+        self.load: Final = changes.load
+        """The change of the load, which applies once the workloads are converted."""
+        self.wording: Final = changes.wording
         self._kinds: Final[dict[str, str]] = {}
         """The line of each added fault -> its kind."""
         self._removed: list[Any] = []
-        """The ids of the validators that ``--validators`` has removed."""
+        """The ids of the validators that a smaller number of them has removed."""
         self.lines: Final[dict[str, str]] = {}
         """The path of each added fault, such as "faults[2]" -> its line."""
         self._limits: Final[dict[str, str]] = {}
         """The path of each added limit -> its text."""
-        self.load: Final[dict[str, str]] = {}
-        """The values of ``LOAD_OPTIONS``, which apply once the workloads are converted."""
-        self.is_live = False
-        """Whether ``LIVE`` has set the duration."""
-        self.is_search = False
-        """Whether the scenario is loaded for a search for capacity."""
         self.notes: Final[list[str]] = []
 
-    def drop_expectations(self, source: Source, settings: Sequence[Setting]) -> None:
-        """If one of the overrides changes the run by hand, drop the shipped expectations."""
-        fields = [setting.field for setting in settings]
-        by_hand = (FAULT, VALIDATORS, *LOAD_OPTIONS, TYPED, SEARCH)
-        options = [field for field in fields if field in by_hand]
-        if options and drop_shipped_expectations(source, fields):
-            cause = "A search" if SEARCH in options else options[0]
+    def _change_by_hand(self) -> str | None:
+        """The user's name for the first change by hand; None if there is none."""
+        changes, wording = self._changes, self.wording
+        is_given = {
+            wording.stage: bool(changes.load.stages),
+            wording.rate: changes.load.rate is not None,
+            wording.duration: changes.load.duration is not None,
+            wording.validators: changes.validators is not None,
+            wording.fault: bool(changes.faults),
+            "A typed command": Purpose.TYPED in self.purpose,
+        }
+        return next((name for name in is_given if is_given[name]), None)
+
+    def prepare(self, source: Source) -> None:
+        """Make the changes that come before the settings, which can therefore undo them."""
+        fields = [setting.field for setting in self._changes.settings]
+        cause = "A search" if Purpose.SEARCH in self.purpose else self._change_by_hand()
+        if cause and drop_shipped_expectations(source, fields):
             self.notes.append(
                 f"{cause} changes the shipped scenario, so its usual results are not required."
             )
-        if SWEEP in fields:  # A sweep judges none of the other keys, so this needs no note.
+        if Purpose.SWEEP in self.purpose:  # It judges no other key, so this needs no note.
             drop_shipped_expectations(source, fields, ["within"])
+        if Purpose.LIVE in self.purpose:
+            self._document["duration"] = LIVE_DURATION
 
-    def apply(self, setting: Setting) -> bool:
-        """Apply an override and return True if it is one of the options above; else return False.
-        Raises ``ScenarioErrors``."""
-        option, value = setting.field, setting.value
-        if option.startswith((FAULT, "faults[")):  # these need an array of tables
-            self.read_fault_lines()
-        if option == LIVE:
-            self._document["duration"] = value
-            self.is_live = True
-            return True
-        if option == SEARCH:
-            self.is_search = True
-            return True
-        if option == SWEEP:
-            return True
-        if option == LIMIT:
-            self._add_limit(value)
-            return True
-        if option == FAULT:
-            self._add_fault(value)
-        elif option == VALIDATORS and value.isdecimal():
-            self._resize_validators(int(value))
-        elif option in LOAD_OPTIONS:
-            self.load[option] = value
-        elif option != TYPED:
-            return False
-        expect = self._document.setdefault("expect", {})
-        if isinstance(expect, dict):  # the loader reports anything else
-            expect["changed_by_hand"] = True
-        self._is_changed = True
-        return True
+    def add(self) -> None:
+        """Apply the number of validators, the faults and the limits. Raises ``ScenarioErrors``."""
+        if self._changes.validators is not None:
+            self._resize_validators(self._changes.validators)
+        for line in self._changes.faults:
+            self._add_fault(line)
+        for text in self._changes.limits:
+            self._add_limit(text)
+        if self._change_by_hand():
+            expect = self._document.setdefault("expect", {})
+            if isinstance(expect, dict):  # the loader reports anything else
+                expect["changed_by_hand"] = True
 
     def _add_limit(self, text: str) -> None:
         expect = self._document.setdefault("expect", {})
@@ -187,7 +118,7 @@ class HandChanges:
             limits.append(text)
 
     def read_fault_lines(self) -> None:
-        """Parse the faults that the file itself writes as lines. Unlike ``--fault``, these leave
+        """Parse the faults that the file itself writes as lines. Unlike added ones, these leave
         the expectations in force. Raises ``ScenarioErrors``."""
         if isinstance(self._document.get("faults"), str):
             self._document["faults"] = [self._document["faults"]]
@@ -196,6 +127,7 @@ class HandChanges:
                 self._document["faults"][index] = self._read_fault(fault)
 
     def _add_fault(self, line: str) -> None:
+        self.read_fault_lines()
         table = self._read_fault(line)
         self._kinds[line] = table["kind"]
         faults = self._document.setdefault("faults", [])
@@ -232,7 +164,7 @@ class HandChanges:
         for verb, nodes in (("adds", added), ("removes", validators[size:])):
             if nodes:
                 names = join_capped([str(node.get("id")) for node in nodes], 8)
-                self.notes.append(f"{VALIDATORS} {size} {verb} {names}.")
+                self.notes.append(f"{self.wording.validators} {size} {verb} {names}.")
 
     def _placed(self, nodes: list[dict[str, Any]]) -> list[dict[str, Any]]:
         """Put new nodes into the validators' cities in turn."""
@@ -243,7 +175,7 @@ class HandChanges:
         return nodes
 
     def problems(self, scenario: Scenario) -> Iterator[ScenarioError]:
-        """Report the faults and leaders that name a validator which ``--validators`` removed.
+        """Report the faults and leaders that name a validator which was removed.
 
         Such a fault would otherwise be accepted, and silently hit the party's client instead.
         """
@@ -256,14 +188,15 @@ class HandChanges:
             for index, name in enumerate(leaders or ()):
                 if name in self._removed:
                     remedy = "keep more validators, or change the list"
-                    message = f'{VALIDATORS} removes "{name}"; {remedy}'
+                    message = f'{self.wording.validators} removes "{name}"; {remedy}'
                     yield ScenarioError(f"{path}.leaders[{index}]", message)
         for path, name in fault_selectors(scenario):
             if name in self._removed:
                 remedy = "keep more validators"
                 if path.partition(".")[0] not in self.lines:
-                    remedy += f", or drop the scenario's faults with {as_option('faults=[]')}"
-                yield ScenarioError(path, f'{VALIDATORS} removes "{name}"; {remedy}')
+                    option = f"{self.wording.setting} {quote_override('faults=[]')}"
+                    remedy += f", or drop the scenario's faults with {option}"
+                yield ScenarioError(path, f'{self.wording.validators} removes "{name}"; {remedy}')
 
     def located(self, errors: list[ScenarioError]) -> Iterator[ScenarioError]:
         """Redirect errors in added faults and limits to their options; a fault gets an example."""
@@ -271,20 +204,20 @@ class HandChanges:
         for error in errors:
             path, _, field = error.path.partition(".")
             if (text := self._limits.get(f"{path}.{field.partition('.')[0]}")) is not None:
-                yield ScenarioError(f"{LIMIT} {quoted(text)}", error.message)
+                yield ScenarioError(f"{self.wording.limit} {quoted(text)}", error.message)
                 continue
             if (line := self.lines.get(path)) is None:
                 yield error
                 continue
             message, kind = error.message, self._kinds[line]
             if error is last[path]:
-                message += f" (this works in {SANDBOX}: {example(kind)})"
-            yield ScenarioError(f"{FAULT} {quoted(line)} {field}".strip(), message)
+                message += f" (this works in {SANDBOX}: {example(kind, self.wording)})"
+            yield ScenarioError(f"{self.wording.fault} {quoted(line)} {field}".strip(), message)
 
     def note_fault_budget(self, scenario: Scenario) -> None:
         """Say if the options have made more validators Byzantine than the protocol tolerates."""
         as_file = replace(scenario, expect=replace(scenario.expect, changed_by_hand=None))
-        if self._is_changed and any(budget_problems(as_file)):
+        if self._change_by_hand() and any(budget_problems(as_file)):
             self.notes.append(
                 "More validators are Byzantine than the protocol tolerates, so the ledger may fork."
             )

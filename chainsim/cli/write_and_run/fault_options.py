@@ -1,8 +1,4 @@
-"""The options ``--validators`` and ``--fault``, which change a scenario without editing a file.
-
-Both become *overrides*, the ``PATH=VALUE`` texts of ``--set``, under special paths (``VALIDATORS``
-and ``FAULT``) that the scenario loader understands.
-"""
+"""Checks the options ``--validators`` and ``--fault``, and prints the help on faults."""
 
 import os
 import textwrap
@@ -11,27 +7,19 @@ from typing import Final
 
 from chainsim.cli.common import output
 from chainsim.cli.common.scenario_argument import load
+from chainsim.support.change_options import OPTIONS
 from chainsim.support.exit_codes import Refused
 from nodes.byzantine import BEHAVIOURS
 from scenarios.derived_facts import ledger_nodes
 from scenarios.loader import shipped
-from scenarios.loading.reading.by_hand import (
-    DEFAULT_AT,
-    FAULT,
-    LIVE,
-    SANDBOX,
-    VALIDATORS,
-    example,
-)
+from scenarios.loading.reading.applied_changes import DEFAULT_AT, example
 from scenarios.loading.reading.fault_line import EXAMPLES
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.support import shell
 from scenarios.support.short_lists import join_capped
-from scenarios.syntax.overrides import parse_setting
+from scenarios.syntax.changes import Changes
 from scenarios.syntax.shorthands import MAX_VALIDATORS
 
-LIVE_MARKETS: Final = (SANDBOX, "programme")
-"""The shipped scenarios whose random business ``lengthen_for_dashboard`` can keep going."""
 _SYNTAX: Final = (
     "A node can also be primary (the default), v0 for the first validator, v1 for the second, "
     "all, role:exchange, city:karachi, a list like a,b, "
@@ -41,27 +29,16 @@ _SYNTAX: Final = (
 )
 
 
-def lengthen_for_dashboard(overrides: tuple[str, ...]) -> tuple[str, ...]:
-    """Adds overrides that lengthen the scenario to 45 minutes, so that a user has time to try
-    things in the dashboard. Adds none without a terminal, or if the user has set the duration."""
-    from chainsim.dashboard.drawing import terminal
-
-    if not terminal.usable() or any(parse_setting(text).field == "duration" for text in overrides):
-        return overrides
-    # ``LIVE`` is the special path that extends the duration for the dashboard.
-    return (f"{LIVE}=45m", "workload[0].stop=40m", *overrides)
-
-
-def parse_validator_counts(text: str) -> list[str]:
+def parse_validator_counts(text: str) -> tuple[int, ...]:
     """Splits the value of ``--validators``, such as "4,7,10". Raises ``Refused`` if it is
     invalid."""
     sizes = [size.strip() for size in text.split(",")]
     if not set(sizes) <= {str(size + 1) for size in range(MAX_VALIDATORS)}:
         raise Refused(
-            f"{VALIDATORS}: expected a number from 1 to {MAX_VALIDATORS}, or several like 4,7,10, "
+            f"--validators: expected a number from 1 to {MAX_VALIDATORS}, or several like 4,7,10, "
             f'got "{text}"'
         )
-    return sizes
+    return tuple(map(int, sizes))
 
 
 def refuse_unquoted_fault(arguments: Sequence[str], faults: Sequence[str]) -> None:
@@ -71,17 +48,17 @@ def refuse_unquoted_fault(arguments: Sequence[str], faults: Sequence[str]) -> No
     kinds = [line for line in faults if line in EXAMPLES]
     if strays and kinds:
         line = shell.quote(" ".join((kinds[-1], *strays)))
-        raise Refused(f'there is no scenario "{strays[0]}"; a fault needs quotes: {FAULT} {line}')
+        raise Refused(f'there is no scenario "{strays[0]}"; a fault needs quotes: --fault {line}')
 
 
-def print_fault_help(source: str, overrides: Sequence[str]) -> None:
+def print_fault_help(source: str, changes: Changes) -> None:
     """Prints an example of each kind of fault, and the names that a scenario's faults can use."""
-    scenario = load(source, overrides)
+    scenario = load(source, changes)
     nodes = [node.id for node in ledger_nodes(scenario)]
     clients = [party.id for party in merged_genesis(scenario).parties if party.id not in nodes]
     output.write("Kinds of faults, with examples for the scenario sandbox:\n")
     for kind in EXAMPLES:
-        output.write(f"  {example(kind)}\n")
+        output.write(f"  {example(kind, OPTIONS)}\n")
     for paragraph in (
         f"Byzantine behaviours: {', '.join(sorted(BEHAVIOURS))}.",
         (
