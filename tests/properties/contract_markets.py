@@ -2,12 +2,14 @@
 
 Authorities freeze, seize and halt, investors move, and validators and parties crash. A taxed coupon
 is paid, and in half of the markets the bond matures. Holdings are only a few lots, so that an order
-of an authority often needs what a contract has reserved.
+of an authority often needs what a contract has reserved. In a *governed* market, a further
+contract mints, burns and vetoes the bond, and declares incomes and redemptions.
 """
 
 from datetime import date
 
 from scenarios.support.rng import Stream
+from scenarios.workload.market.governed import GOVERNOR
 
 PROTOCOLS = ("pbft", "qbft", "raft")
 BANKS = ("north", "south")
@@ -18,6 +20,7 @@ EXAMPLES = "chainsim.examples.contracts"
 DAY_MS = 10_000
 LAST_MS = 47_000
 """The latest beginning of a deal, on the fifth day. The coupon is due on the fourth."""
+DAYS = [date(2027, 3, day) for day in (11, 12, 15, 16, 17, 18)]
 
 
 def _bonds(lots: int) -> str:
@@ -99,6 +102,47 @@ EVENTS = (*[_order] * 16, *[_repo] * 3, _cancel, _freeze, _freeze, _seizure, _se
 RARE_EVENTS = (_sale, _sale, _move, _revocation)
 
 
+def _as_issuer(at_ms: int, call: str) -> dict:
+    return {"at": at_ms, "call": f"governor.{call}", "by": "ministry", "cosigner": "cb"}
+
+
+def _due(draw: Stream, at_ms: int) -> date:
+    return DAYS[at_ms // DAY_MS + draw.below(2)]
+
+
+def _income(draw: Stream, at_ms: int) -> list[dict]:
+    terms = f"series='BOND', per_unit='{draw.pick(('1/30', '7/2000'))}'"
+    record = draw.pick(("", "", f", record='{DAYS[at_ms // DAY_MS]}'"))
+    declaration = f"income({terms}, due='{_due(draw, at_ms)}'{record})"
+    return [_as_issuer(at_ms, draw.pick((declaration, declaration, f"pay_daily({terms})")))]
+
+
+def _redemption(draw: Stream, at_ms: int) -> list[dict]:
+    fraction, price = draw.pick(("1/4", "1/3", "2/3", "1")), draw.pick(("1", "203/200", "2/3"))
+    terms = f"fraction='{fraction}', price='{price}', interest='1/70', due='{_due(draw, at_ms)}'"
+    return [_as_issuer(at_ms, f"redemption(series='BOND', {terms})")]
+
+
+def _mint(draw: Stream, at_ms: int) -> list[dict]:
+    return [_as_issuer(at_ms, f"issue(amount='{_bonds(3)}', to='{draw.pick(TRADERS)}')")]
+
+
+def _burn(draw: Stream, at_ms: int) -> list[dict]:
+    call = f"governor.cancel(amount='{_bonds(draw.between(1, 4))}')"
+    return [{"at": at_ms, "call": call, "by": draw.pick(TRADERS)}]
+
+
+def _veto(draw: Stream, at_ms: int) -> list[dict]:
+    party = f"party='{draw.pick(TRADERS)}'"
+    return [
+        _as_issuer(at_ms, f"veto({party}, applies=True)"),
+        _as_issuer(_later(draw, at_ms), f"veto({party}, applies=False)"),
+    ]
+
+
+GOVERNED_EVENTS = (*[_income] * 3, *[_redemption] * 2, _mint, _burn, _veto, _sale, _move, _freeze)
+
+
 def _crash(draw: Stream, near_ms: int) -> dict:
     victims = draw.pick(
         ({"node": "primary"}, {"nodes": ["v1", "v2"]}, {"node": draw.pick(TRADERS)})
@@ -142,10 +186,12 @@ def _genesis(draw: Stream) -> dict:
     }
 
 
-def contract_market(seed: int, protocol: str) -> dict:
+def contract_market(seed: int, protocol: str, *, is_governed: bool = False) -> dict:
     """The scenario file of a seed, as tables. Each protocol has its own markets."""
     draw = Stream(seed, f"contracts under {protocol}")
     events = [draw.pick(RARE_EVENTS), *(draw.pick(EVENTS) for _ in range(32))]
+    if is_governed:
+        events += [draw.pick(GOVERNED_EVENTS) for _ in range(14)]
     times_ms = draw.sample(range(1000, LAST_MS, 10), len(events))
     steps = []
     for event, at_ms in zip(events, times_ms, strict=True):
@@ -155,16 +201,20 @@ def contract_market(seed: int, protocol: str) -> dict:
         book["operator"] = "cb"
         steps += [{"at": at_ms + 5, "call": "book.clear()", "by": "cb"} for at_ms in times_ms[:6]]
     steps.sort(key=lambda step: step["at"])
+    genesis, contracts = _genesis(draw), {"book": book, "repo": {"code": f"{EXAMPLES}.repo:Repo"}}
+    if is_governed:
+        genesis["series"][0]["contract"] = "governor"
+        contracts["governor"] = {"code": GOVERNOR}
     return {
         "schema": 6,
         "name": "generated-contracts",
         "seed": seed,
         "duration": "70s",
         "validators": 4,
-        "calendar": {"start": date(2027, 3, 11), "day": f"{DAY_MS}ms"},
+        "calendar": {"start": DAYS[0], "day": f"{DAY_MS}ms"},
         "consensus": {"protocol": protocol, "signatures": "fast"},
-        "genesis": _genesis(draw),
-        "contracts": {"book": book, "repo": {"code": f"{EXAMPLES}.repo:Repo"}},
+        "genesis": genesis,
+        "contracts": contracts,
         "steps": [step | {"at": f"{step['at']}ms", "expect_code": "any"} for step in steps],
         "workload": [{"kind": "days"}, {"kind": "coupons"}],
         "faults": [_crash(draw, draw.pick(times_ms)) for _ in range(draw.below(3))],

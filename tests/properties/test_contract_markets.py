@@ -13,6 +13,7 @@ from tests.simulation.steps.verb_market import codes
 pytestmark = pytest.mark.slow
 
 SEEDS = sized([range(2)], [range(first, first + 50) for first in range(0, 300, 50)])
+GOVERNED_SEEDS = sized([range(1)], [range(first, first + 25) for first in range(0, 200, 25)])
 
 
 def events_of(run) -> Counter:
@@ -24,15 +25,29 @@ def events_of(run) -> Counter:
     return events
 
 
+def checked_events(seed: int, protocol: str, **options: bool) -> Counter:
+    """Runs a generated market, which must pass all checks."""
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")  # Some opening balances are above a limit.
+        run = chainsim.run(contract_market(seed, protocol, **options))
+    assert run.failures == (), f"seed {seed} under {protocol}"
+    assert "no result" not in codes(run), f"seed {seed} under {protocol}"
+    return events_of(run)
+
+
 @pytest.mark.parametrize("seeds", SEEDS, ids=lambda seeds: f"from{seeds.start}")
 def test_generated_markets_with_contracts_pass_all_checks(seeds):
     events = Counter()
     for seed in seeds:
         for protocol in PROTOCOLS:
-            with warnings.catch_warnings():
-                warnings.simplefilter("ignore")  # Some opening balances are above a limit.
-                run = chainsim.run(contract_market(seed, protocol))
-            assert run.failures == (), f"seed {seed} under {protocol}"
-            assert "no result" not in codes(run), f"seed {seed} under {protocol}"
-            events += events_of(run)
+            events += checked_events(seed, protocol)
     assert {"trade", "coupon", "redemption", "FORCED_TRANSFER", "REDEEM"} <= events.keys()
+
+
+@pytest.mark.parametrize("seeds", GOVERNED_SEEDS, ids=lambda seeds: f"from{seeds.start}")
+def test_generated_markets_with_a_governed_bond_pass_all_checks(seeds):
+    events = Counter()
+    for seed in seeds:
+        for protocol in PROTOCOLS:
+            events += checked_events(seed, protocol, is_governed=True)
+    assert {"trade", "coupon", "redemption", "PAY_DUE"} <= events.keys()

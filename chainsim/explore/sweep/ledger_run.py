@@ -27,6 +27,7 @@ from chainsim.checks.suite import CONTRACTS, RANKS, CheckSuite
 from chainsim.checks.users import UsersCheck
 from chainsim.explore.generate.market.accusations import byzantine_validator
 from chainsim.explore.generate.market.disorder import drawn_out
+from chainsim.explore.generate.market.governed import with_governed_series
 from chainsim.explore.generate.market.ledger import as_script, planned_submissions, seeded
 from chainsim.explore.generate.market.obstruction import Blocks, Obstructor
 from chainsim.explore.generate.market.probing import Prober
@@ -80,7 +81,8 @@ def run_probed(base: Scenario, seed: int) -> Outcome:
 
     A failing outcome includes a scenario whose script repeats every transaction sent.
     """
-    return _run_and_record(small_market(seeded(base, seed)), _Run.probed)
+    scenario = with_governed_series(small_market(seeded(base, seed)), base)
+    return _run_and_record(scenario, _Run.probed)
 
 
 def run_obstructed(base: Scenario, seed: int) -> Outcome:
@@ -88,7 +90,8 @@ def run_obstructed(base: Scenario, seed: int) -> Outcome:
 
     A failing outcome includes a scenario whose script repeats every transaction sent.
     """
-    return _run_and_record(few_deals(seeded(base, seed)), _Run.obstructed)
+    scenario = with_governed_series(few_deals(seeded(base, seed)), base)
+    return _run_and_record(scenario, _Run.obstructed)
 
 
 MARKET_RUNS: Final = (run_probed, run_obstructed)

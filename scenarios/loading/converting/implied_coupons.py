@@ -44,7 +44,13 @@ def _lacks_coupons(document: Raw) -> bool:
     genesis = RawGenesis(document)
     if not any("contract" in series for series in genesis.merged("series").values()):
         return False
-    if any(workload.get("kind") in _PAYING_KINDS for workload in tables(document, "workload")):
+    if any(map(_pays, tables(document, "workload"))):
         return False
     roles = (str(party.get("role")) for party in genesis.merged("parties").values())
     return CENTRAL_BANK in map(PARTY_ROLES.get, roles)
+
+
+def _pays(workload: Raw) -> bool:
+    """Whether a workload pays what is declared. The script of an explored market does so itself."""
+    steps = tables(workload, "steps")
+    return workload.get("kind") in _PAYING_KINDS or any(s.get("tx") == "PAY_DUE" for s in steps)

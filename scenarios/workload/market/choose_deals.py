@@ -11,6 +11,7 @@ from scenarios.workload.base import Context
 from scenarios.workload.market.cycle import Cycle
 from scenarios.workload.market.envelopes import add_envelopes
 from scenarios.workload.market.features import FEATURES, open_days, unmet
+from scenarios.workload.market.governed import plan_governed_series
 from scenarios.workload.market.plan import Plan
 
 
@@ -25,6 +26,7 @@ def draw_deals(plan: Plan, features: Sequence[str], cycles: int, *, opens_days: 
     for name in names:
         if name != "holidays":
             _plan_deal(plan, name)
+    plan_governed_series(plan)
     # Finally, give some transactions idempotency keys or advance approvals.
     add_envelopes(plan)
 

@@ -67,15 +67,7 @@ def service(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
     if plan.genesis.rules.intraday_credit and (series.tax or plan.one_in(2)):
         pledge_over_payment(cycle.branch(), series, lots, day)
     for lot in lots[:3]:
-        plan.pick(
-            _plan_pending_trade,
-            _plan_pending_trade,
-            plan_matched_trade,
-            _plan_resale_chain,
-            _plan_record_date_freeze,
-            _plan_record_date_freeze,
-            _plan_payday_transfer,
-        )(cycle.branch(), lot, day)
+        plan_deal_around(cycle.branch(), lot, day)
     declaration = tx.CouponDeclare(series=series.id, number=max(1, number))
     paying = tx.CouponPay(series=series.id, number=max(1, number))
     redemption = tx.Redeem(series=series.id)
@@ -97,6 +89,19 @@ def service(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
         _pay_in_pages(cycle, series, paying)
     if matures:
         _pay_in_pages(cycle, series, redemption)
+
+
+def plan_deal_around(cycle: Cycle, lot: Lot, day: int) -> None:
+    """Plan a trade, freeze or transfer of ``lot`` around a payment on business day ``day``."""
+    cycle.plan.pick(
+        _plan_pending_trade,
+        _plan_pending_trade,
+        plan_matched_trade,
+        _plan_resale_chain,
+        _plan_record_date_freeze,
+        _plan_record_date_freeze,
+        _plan_payday_transfer,
+    )(cycle, lot, day)
 
 
 def _pay_in_pages(cycle: Cycle, series: Series, body: tx.CouponPay | tx.Redeem) -> None:

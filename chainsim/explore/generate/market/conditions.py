@@ -297,7 +297,7 @@ class Conditions:
         before = state.get(kinds.PROGRAMME) or Programme()
         after = self._effect.entries.get(kinds.PROGRAMME)
         cap_cents = state.genesis.policies.programme_cap_cents
-        if cap_cents and isinstance(after, Programme) and after != before:
+        if cap_cents and isinstance(after, Programme) and after.locked_cents != before.locked_cents:
             # The value in cents is rounded, so aim to leave room for half the step, not all of it.
             cents = after.locked_cents - before.locked_cents
             room = (cap_cents - before.locked_cents - cents // 2) * issued // cents
