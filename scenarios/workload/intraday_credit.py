@@ -99,7 +99,9 @@ class IntradayCredit(Workload, frozen=True, kw_only=True, tag="intraday-credit")
 
 
 def _banks(context: Context) -> list[str]:
-    return [party.id for party in context.genesis.parties if party.role == "dealer"]
+    """The banks that can sign, unlike those that belong to a contract."""
+    signers = (party for party in context.genesis.parties if not party.contract)
+    return [party.id for party in signers if party.role == "dealer"]
 
 
 def _opens_days(workload: Workload) -> bool:

@@ -275,6 +275,9 @@ class _Market:
         seller = self.owner(source)
         if buyer == seller or buyer in self._without or seller in self._without:
             return None
+        is_governed_debt = series.contract and not series.metal
+        if is_governed_debt and self.owner(series.issuer_account) in (seller, buyer):
+            return None  # An issuer trades its own debt only through its contract.
 
         def cost_of(units: int) -> tx.Money:
             return self._terms.cost(series, moment, units * series.denomination, price_e4, day)
@@ -310,7 +313,7 @@ def traders_of(context: Context) -> list[str]:
         # (vasp).
         firm = parties.get(party.custodian, party) if party.role == "investor" else party
         may_trade = firm.role == "dealer" or (firm.role == EXCHANGE and firm.licence == "LICENSED")
-        if may_trade and party.verified and party.id in owners:
+        if may_trade and party.verified and party.id in owners and not party.contract:
             traders.append(party.id)
     return traders
 

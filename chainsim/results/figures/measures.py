@@ -13,7 +13,6 @@ import msgspec
 
 from chainsim.results.figures.formulas import measure, measure_all
 from chainsim.results.figures.highlights.fault_lines import fault_periods, with_untested
-from chainsim.results.tables.requests.table import DAILY
 from chainsim.results.tables.run_tables import Tables
 from chainsim.results.values.percentiles import percentile
 from chainsim.results.values.service.periods import LONG_OUTAGE_US
@@ -76,7 +75,7 @@ class Measures:
         reasons = Counter(row.reason for row in self.tables.requests.rows if row.reason)
         executed = sum(bool(row.reason and row.code) for row in self.tables.requests.rows)
         waits_us = (self.tables.requests.end_us - row.start_us for row in self.tables.requests.open)
-        daily = sum(row.type in DAILY for row in self.tables.requests.rows)
+        daily = sum(row.is_daily for row in self.tables.requests.rows)
         return Transactions(
             **self.fields("transactions"),
             by_code=dict(sorted(self.codes.items())),

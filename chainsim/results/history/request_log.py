@@ -37,11 +37,14 @@ from chainsim.trace.records import (
 from consensus.types import Digest, NodeId
 from nodes.block import Block
 from nodes.ledger.request_checks.references import shown_code
+from nodes.ledger.transactions import types_with_trait
 from nodes.ledger.values.codes import E_DUP, ENVELOPE, OK
 from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.probe import user_receipts
 from scenarios.verbs.spec import Seat
 from scenarios.workload import Submission
+
+_DAILY: Final = types_with_trait("daily")
 
 Ticket = tuple[NodeId, int]
 """Identifies a request by its client and the ticket that the client was given for it."""
@@ -121,6 +124,18 @@ class RequestRow(msgspec.Struct, gc=False):
     def is_faked(self) -> bool:
         """Whether the client was told of a success, although no validator executed the request."""
         return self.code == OK and self.batch is None
+
+    @property
+    def is_idle_payment(self) -> bool:
+        """Whether this is a daily PAY_DUE for which, as far as is known, nothing was due."""
+        if self.type != "PAY_DUE":
+            return False
+        return self.receipt is None or (self.receipt.code == OK and not self.receipt.postings)
+
+    @property
+    def is_daily(self) -> bool:
+        """Whether the request is sent on every business day, even if no party has any business."""
+        return self.type in _DAILY or self.is_idle_payment
 
     @property
     def is_credit(self) -> bool:

@@ -31,7 +31,7 @@ def outcomes(run):
 def test_days_with_nothing_due_leave_no_trace_even_during_a_pause():
     run = chainsim.run(market('{ at = "2s", halt = "ledger" }'))
     assert (run.ok, rows_of(run), run.summary.outcome.concerns) == (True, [], ())
-    assert run.figures["transactions_failed"] == 0
+    assert (run.figures["transactions_failed"], run.summary.transactions.daily) == (0, 3 + 3)
 
 
 def test_pages_pay_an_income_with_its_tax_and_a_redemption_at_its_price():
@@ -48,6 +48,7 @@ def test_pages_pay_an_income_with_its_tax_and_a_redemption_at_its_price():
     ]
     assert set(rows_of(run, "outcome")) == {("on-time",)}
     assert run.figures["obligations_delayed"] == 0
+    assert run.summary.transactions.daily == 3 + 2 * 3  # Tuesday's three pages are business.
 
 
 def test_a_payment_is_open_from_its_declaration_but_not_reported_as_due():

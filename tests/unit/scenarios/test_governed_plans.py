@@ -135,3 +135,23 @@ def test_declared_payments_come_between_the_last_coupon_and_the_redemption() -> 
 
 def test_saved_run_gets_no_workload_that_it_lacked() -> None:
     assert load_text(MARKET, "governed", stored=True).workload == ()
+
+
+@pytest.mark.parametrize(
+    "workload",
+    [TRADES, '{ kind = "transfers", rate = "1/s" }', '{ kind = "intraday-credit", haircut = 5 }'],
+    ids=["trades", "transfers", "credit"],
+)
+def test_no_workload_picks_a_sender_that_belongs_to_a_contract(workload: str) -> None:
+    pool = '{ id = "pool", role = "bank", contract = "note", balance = ["9 USD", "900 USD NOTE"] },'
+    text = MARKET.replace('  { id = "ann"', f'{pool} {{ id = "ann"')
+    plan = plan_of(load_text(f"{text}steps = [{FIXING}]\nworkload = [{workload}]", "governed"))
+    assert {step.party for step in plan} == {"central", "ann", "bob"}
+
+
+def test_private_issuer_takes_no_part_in_random_trades_of_its_debt() -> None:
+    issuer = '{ id = "cat", role = "bank", balance = ["9000 USD", "5000 USD NOTE"] },'
+    text = MARKET.replace('  { id = "ann"', f'{issuer} {{ id = "ann"')
+    text += f"steps = [{FIXING}]\nworkload = [{TRADES}]"
+    plan = plan_of(load_text(text, "governed", ["genesis.series[0].issuer_account=cat/cash"]))
+    assert {step.party for step in plan} == {"central", "ann", "bob"}

@@ -67,6 +67,8 @@ class Item(NamedTuple):
             # An investor's change of custodian plans more transfers than it needs. Most find
             # nothing to transfer, and are never sent.
             return True
+        if step and step.is_idle_payment and not self.rows:
+            return True
         return step is not None and step.type in ROUTINE and (step.succeeded or not step.code)
 
 

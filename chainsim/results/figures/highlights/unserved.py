@@ -25,7 +25,7 @@ def unserved_parties(requests: Requests) -> tuple[Unserved, ...]:
     for row in requests.rows:
         if row.client not in absent or not row.plan or row.type in ROUTINE or row.is_credit:
             continue
-        if requests.during(absent[row.client], row) > LONG_WAIT_US:
+        if not row.is_idle_payment and requests.during(absent[row.client], row) > LONG_WAIT_US:
             waiting[row.client, row.plan.party].append(row)
     parties = (
         Unserved(

@@ -34,13 +34,9 @@ from chainsim.results.values.normal_wait import NormalWait
 from chainsim.results.values.service.periods import OUTAGE_STATES, Absence, Service
 from chainsim.results.values.spans import NEVER_US, Spans
 from consensus.types import Digest, NodeId
-from nodes.ledger.transactions import types_with_trait
 from nodes.ledger.values.receipts import Receipt
 from scenarios.verbs.spec import Leftover, Seat
 from scenarios.workload import Submission
-
-DAILY: Final = types_with_trait("daily")
-"""The types that operators send on every business day, such as its opening and its fixings."""
 
 Outcome = Literal["final", "open", "never-sent", "executed", "no-result", "held", "not-due"]
 """The state of a request at the end of the run.
@@ -156,7 +152,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def finality_us(self, row: RequestRow) -> int | None:
         """A request's time to finality (so far, if open); None if the statistics exclude it."""
         outcome = self.outcome(row)
-        if outcome not in ("final", "open", "held") or row.type in self.untimed_types:
+        if outcome not in ("final", "open", "held") or self._is_untimed(row):
             return None
         if outcome == "held" and (
             row.step in self._behind_refusals or self._is_stranded(row, self._machines.of(row))
@@ -181,17 +177,19 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return [row for row in self.rows if row.open]
 
     @cached_property
-    def untimed_types(self) -> frozenset[str]:
-        """The types that the statistics of finality leave out. Daily transactions mostly meet an
+    def _has_business(self) -> bool:
+        return not all(row.is_daily for row in self.rows)
+
+    def _is_untimed(self, row: RequestRow) -> bool:
+        """Whether the statistics of finality leave a request out. Daily transactions mostly meet an
         idle network, so the quiet days of a long run would hide how long its business took. A run
         without other transactions has only them to measure."""
-        has_business = any(row.type not in DAILY for row in self.rows)
-        return DAILY if has_business else frozenset()
+        return row.is_daily and self._has_business
 
     @cached_property
     def business(self) -> list[RequestRow]:
         """The ``rows`` that the statistics of finality describe."""
-        return [row for row in self.rows if row.type not in self.untimed_types]
+        return [row for row in self.rows if not self._is_untimed(row)]
 
     @cached_property
     def under_way(self) -> Spans:
