@@ -183,7 +183,8 @@ _SETTLEMENTS: Final = """
 """A row for every planned, owed or executed movement of value.
 
 - ``kind``, ``series``: The kind of movement, and the series that it concerns.
-- ``reference``: The number of the coupon, or the id of the auction, offer, trade or payment.
+- ``reference``: The number of the coupon, or the id of the auction, offer, trade or payment. The
+  payments that a contract declares for a series are D1, D2 and so on.
 - ``payer``, ``payee``: The parties that own ``cash_from`` and ``cash_to``; the payer of a refund is
   the issuer.
 - ``cash_from``, ``cash_to``, ``amount``, ``currency``: The cash leg. A mint has no source, and a

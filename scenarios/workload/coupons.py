@@ -155,7 +155,7 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         is_governed = _has_governed_series(context)  # Such a series may have a private issuer.
-        yield from context.role_problems(*(ROLES[:1] if is_governed else ROLES))
+        yield from context.role_problems(*((CENTRAL_BANK,) if is_governed else ROLES))
         known = context.definitions()
         for index, name in enumerate(self.series):
             if name not in known:
