@@ -59,16 +59,14 @@ from chainsim.results.tables.requests.root_causes import Roots
 from chainsim.results.values.changes import MAX_CAUSES, Cause, Kind, merge_causes
 from chainsim.results.values.normal_wait import NormalWait
 from nodes.ledger.issuance.auction_book import is_competitive
+from nodes.ledger.outcomes.deals import paid_series
 from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.transactions import (
     AuctionClose,
     Bid,
     BidCommit,
     BidReveal,
-    CouponPay,
     LicenceSet,
-    PayDue,
-    Redeem,
 )
 from nodes.ledger.values import details
 from nodes.ledger.values.codes import E_DEADLINE, E_LATE, E_LICENCE, E_UNVERIFIED
@@ -300,9 +298,9 @@ class Causes:
         pays one with the same result code in both runs."""
         body, parts = body_of(pair.step), dict[str, Cause]()
         has_same_code = pair.undisturbed.code == pair.disturbed.code
-        if isinstance(body, CouponPay | PayDue | Redeem) and has_same_code:
+        if (series := paid_series(body)) and has_same_code:
             for change in relations.net_difference(pair):
-                if part := self._inherited([relations.holding(owner(change.account), body.series)]):
+                if part := self._inherited([relations.holding(owner(change.account), series)]):
                     parts[change.account] = part
         return parts
 

@@ -23,6 +23,7 @@ from chainsim.simulation.dispatch.steps import DispatchStep, Sender
 from chainsim.simulation.dispatch.verb_progress import VerbProgress
 from consensus.types import NodeId
 from nodes.ledger import transactions as tx
+from nodes.ledger.outcomes.deals import PAYOUTS
 from scenarios.plan.fallback import paid_by_fallback
 from scenarios.plan.order import stated_debits
 from scenarios.plan.refusal_causes import Key
@@ -34,7 +35,7 @@ MAX_GRACES: Final = 20
 """How often that wait may be repeated while payments that would cover the price are in flight. The
 limit keeps a slow payer from holding up the steps behind the purchase."""
 
-_COUPONS: Final[list[Key]] = [("type", "COUPON_PAY"), ("type", "PAY_DUE"), ("type", "REDEEM")]
+_COUPONS: Final[list[Key]] = [("type", name) for name in sorted(PAYOUTS)]
 """The keys under which coupon and redemption steps are looked up. These steps don't list the
 accounts that they pay, so any of them may fund the buyer."""
 

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Final, Literal
 
 from nodes.ledger.store import kinds
-from nodes.ledger.transactions import BODIES, Tender
+from nodes.ledger.transactions import BODIES, TYPES, Tender
 from nodes.ledger.values import receipts
 from nodes.ledger.values.bodies import Body, DealEffect, DealKind, DealStep
 
@@ -53,6 +53,16 @@ def types_of(*deal_kinds: DealKind, effect: DealEffect | None = None) -> tuple[s
     """The types that take part in these kinds of deal; with ``effect``, only those that have it."""
     names = (name for name, step in STEPS.items() if step.kind in deal_kinds)
     return tuple(name for name in names if effect in (None, STEPS[name].effect))
+
+
+PAYOUTS: Final = types_of("coupon", "redemption")
+"""The types in which the issuer of a series pays its holders."""
+
+
+def paid_series(body: Body | None) -> str:
+    """The series whose holders a transaction of ``PAYOUTS`` pays; empty for any other."""
+    is_payout = body is not None and TYPES[type(body)] in PAYOUTS
+    return getattr(body, "series", "") if is_payout else ""
 
 
 def deal_of(type_name: str, data: Mapping[str, str], body: Body | None) -> tuple[DealKind, str]:

@@ -15,6 +15,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.outcomes.deals import paid_series
 from scenarios.errors import ScenarioError
 from scenarios.plan.context import cheap_context
 from scenarios.plan.order import Holding, body_of
@@ -101,8 +102,8 @@ class _CashUses:
 
     def _record_cash_use(self, at_us: int, body: tx.Body) -> None:
         """Record the accounts that one transaction, sent at ``at_us``, credits and debits."""
-        if isinstance(body, tx.CouponPay | tx.PayDue | tx.Redeem):
-            self._record_holder_credits(at_us, body.series)
+        if series := paid_series(body):
+            self._record_holder_credits(at_us, series)
         elif isinstance(body, tx.Subscribe):
             self.first_credit_us.setdefault((body.securities_account, body.amount.asset), at_us)
         else:
