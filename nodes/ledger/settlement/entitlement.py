@@ -183,6 +183,10 @@ class Income:
         ctx = self._ctx
         before = [self.owed(account) for account in changes]
         for account, amount in changes.items():
+            if self.series.contract:
+                # Only holders and saved holdings are paid. A buyer whose units were redeemed before
+                # its trade settled is neither.
+                ctx.note_holding(account, self.series.id)
             note = self._income_note(account)
             note = replace(note, claims=note.claims + amount)
             ctx.put((kinds.INCOME, *self._key, account), None if note == NO_NOTE else note)

@@ -370,3 +370,16 @@ def test_late_buyer_gets_the_income_that_redeemed_units_had_earned(fraction: str
     unredeemed = market.parts("dealer-2")[0]
     assert market.parts("dealer-2", "PKR")[0] + unredeemed == before + 8
     assert market.violations() == {}
+
+
+def test_buyer_of_redeemed_units_gets_an_income_that_is_paid_after_the_trade() -> None:
+    market = Governed()
+    market.sell(80, 80, settlement_date=WEDNESDAY)
+    market.income("0.1", due=FRIDAY, record=WEDNESDAY)
+    market.redemption("1", due=THURSDAY)
+    market.open_day(THURSDAY)
+    market.pay_due()
+    market.ok("dealer-2", "DVP_SETTLE", id="t")
+    market.open_day(FRIDAY)
+    assert market.gains() == {"dealer-1": 2, "dealer-2": 8, "exchange-a": 10}
+    assert market.violations() == {}
