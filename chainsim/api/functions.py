@@ -38,7 +38,7 @@ from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.confirmation import ScreenedRuns
 from chainsim.studies.stress.findings.notes import unchecked_runs_note
 from chainsim.studies.stress.outages.ranges import is_range
-from chainsim.studies.stress.outages.variants import Variants
+from chainsim.studies.stress.outages.variants import Variants, Varied
 from chainsim.studies.stress.runs import MAX_SEED, Runs
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import public_function
@@ -86,8 +86,7 @@ def vary(
         whole_number("seeds", seeds, MAX_VARIED_SEEDS),
         whole_number("jobs", jobs, MAX_JOBS),
     )
-    varied = {path: _choices_by_text(path, choices) for path, choices in values.items()}
-    given = _given_values(varied)
+    varied, given = _read_choices(values)
     fixed, read = changes_of(settings, protocol, validators, faults), list[FileSummary | str]()
 
     def load(point: Point) -> Scenario:
@@ -112,8 +111,7 @@ def vary(
             issue_loader_warnings([warning])
 
     with commands.temporary_permissions():
-        texts = [(path, list(choices)) for path, choices in varied.items()]
-        variants = Variants(load, texts, rank, reloads=not screen, on_size=warn_of_size)
+        variants = Variants(load, varied, rank, reloads=not screen, on_size=warn_of_size)
         issue_loader_warnings(read)
         require_importable(variants.scenarios.values(), jobs)
         runs = ScreenedRuns(variants, seeds) if screen else Runs(variants, seeds)
@@ -211,20 +209,18 @@ def stress(
     in a new folder if the scenario or a data file has changed.
     """
     jobs = whole_number("jobs", jobs, MAX_JOBS)
-    varied = {path: _choices_by_text(path, choices) for path, choices in (vary or {}).items()}
-    given = _given_values(varied)
+    varied, given = _read_choices(vary or {})
     overrides = changes_of(settings, protocol, validators)
-    texts = [(path, list(choices)) for path, choices in varied.items()]
     options = Options(
         scenario=loading.argument_for(scenario),
         overrides=overrides,
-        varied=texts,
+        varied=varied,
         targets=tuple(targets.split(",") if isinstance(targets, str) else targets),
         length_us=duration_us("for_", for_),
         step_us=duration_us("every", every),
         seeds=whole_number("seeds", seeds, MAX_VARIED_SEEDS),
         rank=rank,
-        full=full or states_expectation(overrides, texts),
+        full=full or states_expectation(overrides, varied),
     )
     read: list[FileSummary | str] = []
     notes: list[str] = []
@@ -299,21 +295,19 @@ def sweep(
     return Sweep(report)
 
 
-def _choices_by_text(path: str, choices: object) -> dict[str, object]:
-    """Maps the text of each value of a varied setting to that value."""
-    by_text = {}
-    if isinstance(choices, str) and is_range(path, choices):
-        choices = choices.split(",")
-    if isinstance(choices, Iterable) and not isinstance(choices, str | Mapping):
-        by_text = {as_text(choice, path): choice for choice in choices}
-    if not by_text:
-        raise Refused(f"{path}: expected a list of values to try, got {choices!r}")
-    return by_text
-
-
-def _given_values(varied: Mapping[str, Mapping[str, object]]) -> dict[Setting, object]:
-    """The caller's own value of each varied setting, which a table shows instead of its text."""
-    return {setting_of(path, text): varied[path][text] for path in varied for text in varied[path]}
+def _read_choices(values: Mapping[str, object]) -> tuple[Varied, dict[Setting, object]]:
+    """The texts to try for each path, and the caller's value of each, which tables show instead."""
+    varied, given = [], dict[Setting, object]()
+    for path, value in values.items():
+        choices = value.split(",") if isinstance(value, str) and is_range(path, value) else value
+        by_text = {}
+        if isinstance(choices, Iterable) and not isinstance(choices, str | Mapping):
+            by_text = {as_text(choice, path): choice for choice in choices}
+        if not by_text:
+            raise Refused(f"{path}: expected a list of values to try, got {choices!r}")
+        varied.append((path, list(by_text)))
+        given |= {setting_of(path, text): choice for text, choice in by_text.items()}
+    return varied, given
 
 
 def _attackers_option_text(attackers: int | Iterable[str] | None) -> str | None:

@@ -32,9 +32,7 @@ from chainsim.cli.write_and_run.ranking_table import ranking_view
 from chainsim.cli.write_and_run.rate_options import RANGE
 from chainsim.cli.write_and_run.run_request import Request
 from chainsim.cli.write_and_run.variation_output import show_conclusion, show_rows
-from chainsim.cli.write_and_run.variation_table import (
-    search_columns,
-)
+from chainsim.cli.write_and_run.variation_table import search_columns
 from chainsim.runs.follow_ups.loads.joint_load import MAX_REQUESTS
 from chainsim.studies.planning.variation import Point, RunRow, setting_combinations, texts_of
 from chainsim.studies.stress.confirmation import ScreenedRuns, confirmation_notice

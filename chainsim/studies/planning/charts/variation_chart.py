@@ -66,9 +66,8 @@ def _plot_load(figure: Figure, rows: Sequence[RunRow]) -> None:
         axes.set_ylim(bottom=0)
         axes.grid(alpha=0.3)
         axes.legend()
-    panels[-1].set_xlabel(
-        escape_for_matplotlib(", ".join(setting.path for setting in rows[0].settings))
-    )
+    paths = ", ".join(setting.path for setting in rows[0].settings)
+    panels[-1].set_xlabel(escape_for_matplotlib(paths))
 
 
 def _plot_served_lines(axes: Any, ticks: list[str], groups: list[list[RunRow]]) -> None:

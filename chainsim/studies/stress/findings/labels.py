@@ -30,12 +30,11 @@ def labels(ranking: Ranking) -> dict[Point, tuple[str, ...]]:
     """Map each point to a readable label for each of its settings. Different values of a setting
     get different labels."""
     points = list(dict.fromkeys(row.settings for row in ranking.rows))
-    columns = []
+    label_of: dict[Setting, str] = {}
     for column in zip(*points, strict=True):
         settings = list(dict.fromkeys(column))
-        label_of = dict(zip(settings, _labels_of(ranking, settings), strict=True))
-        columns.append([label_of[setting] for setting in column])
-    return {point: tuple(column[place] for column in columns) for place, point in enumerate(points)}
+        label_of.update(zip(settings, _labels_of(ranking, settings), strict=True))
+    return {point: tuple(label_of[setting] for setting in point) for point in points}
 
 
 def _labels_of(ranking: Ranking, settings: Sequence[Setting]) -> list[str]:
