@@ -28,7 +28,7 @@ class CallableBond(Contract):
         self.require(due < terms.maturity_date, "it matures by then")
         self.require(0 < percent <= 100, "call more than 0 and at most 100 percent")
         # The called bonds miss the next coupon, so they get their part of it now.
-        interest = self.accrued(Money(1, self.series), on=due).amount
+        interest = self.accrued(Money(Decimal(1), self.series), on=due).amount
         price = self.call_price / 100
         self.declare_redemption(self.series, percent / 100, price=price, interest=interest, due=due)
         return due

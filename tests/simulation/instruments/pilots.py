@@ -121,15 +121,15 @@ class CarbonCredits(Contract):
     verifier: PartyId
 
     @call
-    def attest(self, credits: Money) -> None:
+    def attest(self, tonnes: Money) -> None:
         self.require(self.sender == self.verifier, "only the verifier")
         for holder, face in self.holders(self.bond).items():
-            if share := self.rounded(credits * face.amount / self.supply(self.bond).amount):
+            if share := self.rounded(tonnes * face.amount / self.supply(self.bond).amount):
                 self.mint(share, to=holder)
 
     @call
-    def retire(self, credits: Money) -> None:
-        self.burn(self.reserve(credits))
+    def retire(self, tonnes: Money) -> None:
+        self.burn(self.reserve(tonnes))
 
 
 class Meeting(Contract):
