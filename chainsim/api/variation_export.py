@@ -62,6 +62,7 @@ def as_json(
     """The results of ``run --vary`` for JSON: every run, and any capacity that was found.
 
     - ``runs``: One object for each run; in a ranking, the worst first.
+    - ``point``: In each run, the varied settings as text.
     - ``figures``: In each run, the known built-in figures, named as in Python's ``run.figures``.
     - ``rising``: In each run, the sorted names of the figures that are only lower bounds.
     - ``setting``, ``limit``: In a capacity search, the path that is searched, and the limit.
