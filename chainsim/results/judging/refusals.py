@@ -64,12 +64,16 @@ def refused_steps(
     groups = _unexpected_refusals(expect, submissions, refused, partial)
     details = Refusals(scenario, (s for s, _ in submissions if groups))
     missed = _requests_past_close(requests) if requests and groups else set()
+    paying_declared = {s.workload for s, _ in submissions if groups and s.type == "PAY_DUE"}
     for (index, type_name, *_), (first, refusals) in groups.items():
         workload = scenario.workload[index]
         kind = workload.__struct_config__.tag
         if kind == "market":  # this fuzzer sends invalid transactions on purpose
             continue
-        name = f"{workload_name(scenario.workload, index)} {type_name} of {_senders(refusals)}"
+        name = f"{type_name} of {_senders(refusals)}"
+        # A governed series implies the workload that pays it, so the file may have no such entry.
+        if not (kind == "coupons" and index in paying_declared):
+            name = f"{workload_name(scenario.workload, index)} {name}"
         is_attempt = kind in ATTEMPTS or (kind == "script" and expect.refusals == "report")
         missed_close = all((item.client, item.number) in missed for item in refusals)
         ok = first.may_be_refused or (expect.refusals != "named" and (is_attempt or missed_close))

@@ -44,7 +44,7 @@ REFUSALS: Final = {
     codes.E_MAXBAL: "the holder's limit was reached",
     codes.E_NCB_CAP: "the limit on non-competitive bids was exceeded",
     codes.E_NONCE: "the request number was used already or too old",
-    codes.E_NOT_DUE: "the payment was not due yet",
+    codes.E_NOT_DUE: "it was not yet that payment's turn",
     codes.E_NOT_INCORPORATED: "the firm had not incorporated its subsidiary",
     codes.E_NOT_MATURE: "the security had not matured",
     codes.E_NO_NOC: "the firm lacked a no-objection certificate",

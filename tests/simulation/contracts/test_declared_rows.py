@@ -3,7 +3,9 @@
 import pytest
 
 import chainsim
+from chainsim.report.wording.outcome.alarms import holdings
 from chainsim.report.wording.settlements.obligations import still_due_phrase
+from chainsim.report.wording.story.result_line import result_line
 from chainsim.runs.follow_ups import baseline
 from tests.simulation.contracts.paying_note import called, market
 
@@ -120,3 +122,36 @@ def test_a_trade_that_is_redeemed_in_part_settles_what_is_left_of_it():
     run = chainsim.run(market(called("redeem(percent=50)"), f'{{ at = "3s", {sale} }}'))
     assert run.ok
     assert ("trade", 1_400_00, 1_500_00) in rows_of(run, "kind", "amount_minor", "quantity_minor")
+
+
+def test_the_principal_behind_an_unpaid_income_is_part_of_the_default():
+    maturing = ("genesis.series[0].maturity_date=2027-03-02",)
+    run = chainsim.run(market(lines="contracts.note.tuesday = 90", settings=maturing))
+    assert outcomes(run) == {("D1", "unpaid", "E_FUNDS"), ("", "unpaid", "E_FUNDS")}
+    (setback,) = run.summary.money.setbacks
+    debts = [(debt.kind, debt.value, bool(debt.is_income)) for debt in setback.defaults]
+    assert debts == [("redemption", 4_000_00, False), ("coupon", 3_600_00, True)]
+    failed = [line.name for line in run.summary.expectations if not line.ok]
+    assert failed == ["PAY_DUE of central", "REDEEM of central"]
+    assert holdings(run.summary).endswith("since no money or security moved")
+
+
+def test_the_result_names_an_income_that_a_frozen_amount_leaves_unpaid():
+    freeze = '{ at = "2s", freeze = "issuer", amount = "2990 USD" }'
+    run = chainsim.run(market(freeze, lines=ON_TUESDAY))
+    assert result_line(run.summary).endswith("; 80.00 USD due on NOTE stayed unpaid")
+
+
+@pytest.mark.parametrize(
+    ("faults", "outcome"),
+    [("", "on-time"), (COMPARED + outage("for=12s"), "late"), (outage(), "unpaid")],
+    ids=["no outage", "a day's outage", "a lasting outage"],
+)
+def test_a_redemption_for_no_cash_has_a_deadline_like_any_other(faults, outcome):
+    run = chainsim.run(market(called("redeem(percent=1, price=0)"), lines=faults))
+    rows = rows_of(run, "kind", "quantity_minor", "outcome")
+    assert [row[1:] for row in rows if row[0] == "redemption"] == [
+        (30_00, outcome),
+        (10_00, outcome),
+    ]
+    assert all(check.ok for check in run.summary.checks if check.kind == "money")

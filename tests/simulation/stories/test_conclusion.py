@@ -149,7 +149,7 @@ def test_the_opening_names_the_absent_firm_and_dependent_steps_follow_their_caus
 
 def test_an_unpaid_redemption_names_its_frozen_issuer():
     summary = api.run(week(ISSUE, FREEZE.replace("oasis", "ministry"))).summary
-    assert "because the issuer, ministry, was frozen." in opening(summary)
+    assert "because the cash of the issuer, ministry, was frozen." in opening(summary)
 
 
 @pytest.mark.filterwarnings("ignore:.*needs a business day")  # nothing pays a coupon here

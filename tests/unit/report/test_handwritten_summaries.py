@@ -136,7 +136,7 @@ def test_summary_claims_nothing_if_no_check_was_judged() -> None:
     assert "Liveness is not judged" in story
     assert "No check could be judged, so the run proves nothing about the ledger." in story
     assert "with 0 user transactions |" in story
-    assert holdings(idle) == "whether holdings are correct could not be judged"
+    assert holdings(idle).startswith("whether holdings are correct could not be judged, since ")
 
 
 def test_summary_does_not_present_ineffective_faults_as_survived() -> None:

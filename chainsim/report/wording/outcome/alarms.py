@@ -196,7 +196,8 @@ def holdings(summary: RunSummary) -> str:
     if _has_forked(summary) or any(check.name in DOUBTFUL for check in _failures(summary)):
         return "ownership is uncertain"
     if "conservation" not in money:
-        return "whether holdings are correct could not be judged"
+        reasons = (f", since {c.detail}" for c in summary.checks if c.name == "conservation")
+        return f"whether holdings are correct could not be judged{next(reasons, '')}"
     if wrong:
         return "all holdings add up, though a rule for them was broken"
     if any(check.name == "contracts" for check in _failures(summary)):

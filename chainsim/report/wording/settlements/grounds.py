@@ -57,8 +57,8 @@ def ledger_reason(money: Settlements, *group: Setback) -> str:
         why = f"{LIMITS[setback.limit]} would have been exceeded"
     elif setback.code == E_FROZEN and payers and kinds <= {"coupon", "redemption"}:
         # Freezing a holder doesn't stop a coupon or redemption, which then arrives as frozen cash.
-        # So the frozen party must be the payer.
-        why = f"the issuer, {payers}, was frozen"
+        # So the freeze must be on the payer, or on an amount of its cash.
+        why = f"the cash of the issuer, {payers}, was frozen"
     elif setback.code == E_CAP and kinds == {"allotment"}:
         why = "a cap on issuance would have been exceeded"
     elif all(member.lack for member in group):

@@ -194,20 +194,31 @@ def blocked(summary: Settlements) -> str:
 
 def defaulted_phrase(summary: Settlements) -> str:
     """Returns a phrase on the payments on which issuers defaulted for lack of cash, or else ""."""
-    sums: dict[str, Sum] = {}
-    series = []
-    for setback in summary.setbacks or ():
-        for debt in setback.defaults:
-            sums[setback.asset] = sums.get(setback.asset, Sum()) + Sum(debt.count, debt.value)
-            series.append(debt.series)
-    if not sums:
+    worth, series = _payouts(summary, [s for s in summary.setbacks or () if s.defaults])
+    if not series:
         return ""
     if is_only_default(summary):
         return f"{failed(summary)}: the issuer defaulted"
-    return (
-        f"the issuer of {join_with_and(first_few(series))} defaulted on "
-        f"{in_assets(summary, sums, None)}"
-    )
+    return f"the issuer of {series} defaulted on {worth}"
+
+
+def refused_payouts_phrase(summary: Settlements) -> str:
+    """Returns a phrase on the coupons and redemptions that stayed unpaid after a refusal that is no
+    default, such as a freeze of the issuer's cash; empty if there are none."""
+    unpaid = (s for s in summary.setbacks or () if s.result == "unpaid" and s.code)
+    worth, series = _payouts(summary, [s for s in unpaid if not s.defaults])
+    return series and f"{worth} due on {series} stayed unpaid"
+
+
+def _payouts(summary: Settlements, setbacks: list[Setback]) -> tuple[str, str]:
+    """The value and the series of the coupons and redemptions among ``setbacks``, in words."""
+    sums: dict[str, Sum] = {}
+    series = []
+    for setback in setbacks:
+        for debt in setback.payouts:
+            sums[setback.asset] = sums.get(setback.asset, Sum()) + Sum(debt.count, debt.value)
+            series.append(debt.series)
+    return (in_assets(summary, sums, None), join_with_and(first_few(series))) if sums else ("", "")
 
 
 def is_only_default(summary: Settlements) -> bool:

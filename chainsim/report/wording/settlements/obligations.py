@@ -12,6 +12,7 @@ from typing import Final
 from msgspec import UNSET
 
 from chainsim.results.values.money.obligations import (
+    DECLARED_PREFIX,
     Delayed,
     Limit,
     Obligation,
@@ -86,7 +87,8 @@ def is_currency_exchange(item: Obligation | Total) -> bool:
 def subject(item: Obligation | Total) -> str:
     """Names what is owed, such as ``coupon 4 of PIB-5Y`` or ``3 trades in PIB-5Y``."""
     if item.kind == "coupon":
-        return f"coupon {item.reference} of {item.series}"
+        noun = "income" if item.reference.startswith(DECLARED_PREFIX) else "coupon"
+        return f"{noun} {item.reference} of {item.series}"
     if item.kind == "redemption":
         return " ".join(filter(None, ("redemption", item.reference, "of", item.series)))
     if item.kind == "payment":

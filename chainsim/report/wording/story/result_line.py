@@ -9,7 +9,7 @@ from typing import Final, get_args
 from chainsim.report.wording.network.quorum import quorum_verdict
 from chainsim.report.wording.outcome.alarms import violations
 from chainsim.report.wording.outcome.concerns import OVERTAKEN, concerns, has_unmeasured_overtaking
-from chainsim.report.wording.outcome.harms import issuer_default_phrases
+from chainsim.report.wording.outcome.harms import issuer_default_phrases, with_branch_prefix
 from chainsim.report.wording.outcome.recovery import recovery_of
 from chainsim.report.wording.outcome.verdict import (
     counted,
@@ -17,6 +17,7 @@ from chainsim.report.wording.outcome.verdict import (
     failed_expectation,
     result_phrase,
 )
+from chainsim.report.wording.settlements.money import refused_payouts_phrase
 from chainsim.report.wording.story.opening import downtime_text
 from chainsim.results.judging.outcome import outcome_of, untested_faults
 from chainsim.results.values.outcome import Concern
@@ -71,6 +72,8 @@ def result_line(summary: RunSummary) -> str:
             line += f" and {plural(expectations, 'expectation')}"
     elif summary.exit_code == ExitCode.EXPECTATION:
         line += f": {failed_expectation(summary)}"
+        if unpaid := refused_payouts_phrase(summary.money):
+            line += f"; {with_branch_prefix(summary, unpaid)}"
     elif outcome.violated:
         # The result of a fork begins with its reason.
         line += "" if summary.fork else f": {next(iter(violations(summary)), 'a check fails')}"

@@ -82,7 +82,7 @@ def _counts_by_kind_text(story: Story, group: Sequence[Setback]) -> str:
     for setback in group:
         for business in setback.business:
             verb = verb_noun(story.verb_business, business.kind, business.series)
-            noun = verb or NOUNS[business.kind]
+            noun = verb or ("income payment" if business.is_income else NOUNS[business.kind])
             if verb and business.kind == "mint" and setback.asset not in story.money.units:
                 noun = CASH_ISSUE
             counts[noun] += business.count

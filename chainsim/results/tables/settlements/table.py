@@ -32,6 +32,7 @@ from chainsim.results.tables.settlements.rows.attempts import (
     Attempts,
     planned_sale_times_us,
     unopened_day_payouts,
+    with_refusals_ahead,
 )
 from chainsim.results.tables.settlements.rows.contracts import MissedCall
 from chainsim.results.tables.settlements.rows.daily_payments import DailyPayments
@@ -298,12 +299,13 @@ class SettlementLog:
         rows = list(void_limited_trades(rows, steps, self._scenario))
         trades, attempts = Trades(rows, steps, intentions), Attempts(steps, requests.rows)
         blocking = self.register.blocking
+        judged = [
+            deadlines.judge(blocking.with_refusal_cause(attempts.planned(trades.followed(row))))
+            for row in filter(wanted, rows)
+        ]
+        judged += map(deadlines.judge, filter(wanted, of_contracts))
         return SettlementTable(
-            rows=[
-                deadlines.judge(blocking.with_refusal_cause(attempts.planned(trades.followed(row))))
-                for row in filter(wanted, rows)
-            ]
-            + [deadlines.judge(row) for row in filter(wanted, of_contracts)],
+            rows=with_refusals_ahead(judged, clock),
             clock=clock,
             normal_wait=self.normal_wait,
             until_us=max(deadlines.until_us, deadlines.foresees_us),

@@ -44,6 +44,8 @@ class Business(msgspec.Struct, frozen=True):
     series: str
     count: int
     value: int
+    is_income: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if these rows of the kind ``coupon`` are an income that a contract has declared."""
 
 
 class Parties(msgspec.Struct, frozen=True):
@@ -119,6 +121,11 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
         """The coupons and redemptions that stayed unpaid because their issuer lacked the cash."""
         if self.order or self.result != "unpaid" or self.code not in (E_FUNDS, E_FREE_BAL):
             return ()
+        return self.payouts
+
+    @property
+    def payouts(self) -> tuple[Business, ...]:
+        """The coupons and redemptions among the rows."""
         return tuple(deals for deals in self.business if deals.kind in ("coupon", "redemption"))
 
     @property

@@ -335,6 +335,16 @@ def test_receipt_of_several_payments_splits_into_deals() -> None:
     ]
 
 
+def test_redemption_for_no_cash_is_a_deal_of_the_issuer_and_no_burn() -> None:
+    market = Governed()
+    market.redemption("1/2", price="0")
+    receipt, series = market.ok("sbp", "PAY_DUE", series=BOND), market.ledger.genesis.series[0]
+    deals = settled_deals("PAY_DUE", data_by_name(receipt.data), receipt.postings, series)
+    assert {(it.kind, it.taker, it.cash) for it in deals} == {
+        ("redemption", series.issuer_account, 0)
+    }
+
+
 def test_final_redemption_waits_for_the_declared_payments_that_are_due() -> None:
     market = Governed(LAST_WEEK)
     market.income("0.01", REDEMPTION_DAY)

@@ -6,7 +6,8 @@ the planned time of the step that paid it. If an earlier step tried first, but l
 never executed, the delay counts from that step instead.
 """
 
-from collections.abc import Iterable, Iterator
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import date
 from typing import Final
 
@@ -19,13 +20,14 @@ from chainsim.results.tables.settlements.rows import issuer
 from chainsim.results.values.money.clock import BusinessClock
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
-from nodes.ledger.values.codes import E_CAP, E_FUNDS
+from nodes.ledger.values.codes import E_CAP, E_DUP, E_FUNDS, E_NOT_DUE
 from scenarios.plan.openings import planned_timetable
 from scenarios.plan.order import body_of
 from scenarios.schema import Scenario
 
 PAYING: Final = tx.types_with_trait("meets obligations")
 QUEUEING: Final = tx.types_with_trait("queues")
+_PAYOUTS: Final = ("coupon", "redemption")
 
 Subject = tuple[str, ...]
 """The identity of an obligation, such as ("coupon", series, number) or ("trade", id)."""
@@ -62,6 +64,38 @@ class Attempts:
         if attempt := self._failed.get(subject):
             plan = replace(plan, attempt=attempt)
         return row if plan is row.plan else replace(row, plan=plan)
+
+
+def with_refusals_ahead(rows: Sequence[Movement], clock: BusinessClock) -> list[Movement]:
+    """Return ``rows``, where a coupon or redemption that waited behind a refused payment of its
+    series has the code and receipt of that refusal.
+
+    The ledger pays a series in order, and answers E_NOT_DUE to whatever is out of turn. An issuer
+    that can't pay the last coupon has thus defaulted on the principal too."""
+    refused = defaultdict[str, list[Movement]](list)
+    for row in rows:
+        attempt = row.plan.attempt if row.kind in _PAYOUTS else None
+        if attempt and attempt.code.startswith("E_") and attempt.code not in (E_NOT_DUE, E_DUP):
+            refused[row.series].append(row)
+    return [
+        _behind(row, refused[row.series], clock) if refused.get(row.series) else row for row in rows
+    ]
+
+
+def _behind(row: Movement, refused: Iterable[Movement], clock: BusinessClock) -> Movement:
+    """``row``, with the refusal of a payment among ``refused`` that held it up, if one did."""
+    attempt, day = row.plan.attempt, row.due.date
+    if row.kind not in _PAYOUTS or not (attempt and day) or attempt.code != E_NOT_DUE:
+        return row
+    if attempt.due_us < (clock.start_of(day) or 0):  # It really was too early.
+        return row
+    tried_us = attempt.executed_us or attempt.due_us
+    for ahead in refused:
+        refusal, was_unpaid = ahead.plan.attempt, (ahead.settled_us or tried_us) >= tried_us
+        if refusal and was_unpaid and refusal.due_us <= attempt.due_us:
+            attempt = replace(attempt, code=refusal.code, receipt=refusal.receipt)
+            return replace(row, plan=replace(row.plan, attempt=attempt))
+    return row
 
 
 def unopened_day_payouts(

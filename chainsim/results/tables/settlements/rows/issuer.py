@@ -51,6 +51,16 @@ def paid(books: Books, income: Iterable[Income]) -> Iterator[Movement]:
         yield _taking(row, security, units) if row.is_declared else row
 
 
+def is_payment(books: Books, income: Income) -> bool:
+    """Whether an income gets a row: it pays cash, or is a holder's part of a redemption that is
+    declared without any."""
+    if income.gross:
+        return True
+    security = books.securities[income.series]
+    declared = security.declared.get(income.number - COUPON_NUMBERS)
+    return bool(declared and declared.is_without_cash)
+
+
 def written_off_holdings(books: Books, series: str, receipt: Receipt) -> Iterator[Movement]:
     """Yields the issuer's own holdings that a redemption destroys without paying for them."""
     security = books.securities.get(series)
@@ -63,7 +73,7 @@ def unpaid_burns(
     books: Books, series: str, receipt: Receipt, rows: Iterable[Movement]
 ) -> Iterator[Movement]:
     """Yields the units that a PAY_DUE destroys besides those of its ``rows``: the issuer's own, and
-    those that are redeemed for no cash."""
+    those whose cash rounds to zero."""
     burnt = Counter[str]()
     for posting in receipt.postings:
         if posting.asset == series:
@@ -105,7 +115,9 @@ def _unpaid_declared(books: Books, security: Security) -> list[Movement]:
     for declared in security.unpaid:
         taken = _taken(rows, declared.record or declared.due)
         owed = list(still_owed(books, security, declared, taken))
-        gross = {owing.account: owing.gross for owing in owed if owing.gross}
+        gross = {
+            owing.account: owing.gross for owing in owed if owing.gross or declared.is_without_cash
+        }
         taxable = {owing.account: owing.taxable for owing in owed}
         row = _unpaid(books, security, declared.coupon_number, gross, taxable)
         units = {owing.account: owing.units for owing in owed if owing.units}
@@ -170,7 +182,7 @@ def _obligation(
         is_declared=declared is not None,
         debtor=series.issuer_account,
         amounts=amounts,
-        currency=series.currency,
+        currency="" if declared and declared.is_without_cash else series.currency,
         payout=payout,
         due=Due(day, is_moved=day != original_day),
     )

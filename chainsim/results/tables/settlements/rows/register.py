@@ -181,7 +181,7 @@ class Register:
     def _income(self, receipt: Receipt) -> list[Income]:
         """The coupons, redemptions and claims that the audit expects the latest receipt to pay."""
         latest = takewhile(lambda income: income.receipt is receipt, reversed(self._books.income))
-        return [income for income in latest if income.gross][::-1]
+        return [income for income in latest if issuer.is_payment(self._books, income)][::-1]
 
     def _settle_offer(self, receipt: Receipt, body: tx.OfferSettle) -> None:
         if offer := self._books.offers.get(body.offer):
