@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 @click.option("--since", metavar="T", help="Timeline: from this time on.")
 @click.option("--until", metavar="T", help="Timeline: up to this time.")
 @click.option("--all", "everything", is_flag=True, help="Timeline: fold and shorten nothing.")
-@options.external
+@options.trusted_code
 def command(
     run: str,
     verify: bool,

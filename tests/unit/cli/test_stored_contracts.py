@@ -80,6 +80,11 @@ def test_executing_blocks_needs_the_name_of_each_contract(chainsim, command):
     assert chainsim(*command.split(), "--exec", BOTH).returncode == 0
 
 
+def test_a_replay_accepts_the_names_of_contracts(chainsim):
+    done = chainsim("replay", "@last", "--verify", "--exec", BOTH)
+    assert done.returncode == 0, done.stderr
+
+
 def test_an_earlier_state_needs_code_only_once_a_block_uses_a_contract(chainsim):
     assert chainsim("show", "@last", "dealer-a", "--at", "500ms").returncode == 0
     refused = chainsim("show", "@last", "dealer-a", "--at", "3s", COLUMNS="300")
