@@ -26,7 +26,7 @@ from nodes.ledger.values.contract_records import (
     note_of,
     serial_key,
 )
-from nodes.ledger.values.records import Series
+from nodes.ledger.values.records import CENTRAL_BANK, MINISTRY, Series
 from nodes.ledger.values.role_refusals import NoCosigner
 
 type Exact = int | Decimal | Fraction
@@ -40,9 +40,9 @@ def series_to_declare_on(ctx: TxContext, contract: str, id_: str, *, is_call: bo
     series = ctx.series(id_)
     if series is None or series.contract != contract:
         raise Refused(E_ROLE, f"{contract} does not govern {id_}")
-    if is_call and ctx.owner_of(series.issuer_account).role == "mof":
+    if is_call and ctx.owner_of(series.issuer_account).role == MINISTRY:
         signed = {party.role for party in (ctx.sender, *ctx.cosigners)}
-        for role in ("mof", "sbp"):
+        for role in (MINISTRY, CENTRAL_BANK):
             if role not in signed:
                 raise Refused(E_ROLE, NoCosigner(role).detail)
     return series
