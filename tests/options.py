@@ -9,13 +9,13 @@ from typing import Any
 
 import chainsim
 from chainsim.api.arguments import changes_of, load_with_warnings
+from chainsim.support.change_options import OPTIONS
 from chainsim.users_protocols.external import commands
 from scenarios import loader
 from scenarios.schema import Scenario
-from scenarios.syntax.changes import Changes
+from scenarios.syntax.changes import Changes, LoadChange
 
 REPEATED = {"--fault": "faults", "--limit": "limits", "--stage": "stages"}
-SINGLE = {"--validators": int, "--rate": str, "--duration": str}
 
 
 def arguments(texts: Iterable[str]) -> dict[str, Any]:
@@ -25,8 +25,9 @@ def arguments(texts: Iterable[str]) -> dict[str, Any]:
         option, _, value = str(text).partition("=")
         if option in REPEATED:
             given.setdefault(REPEATED[option], []).append(value)
-        elif option in SINGLE:
-            given[option.removeprefix("--")] = SINGLE[option](value)
+        elif option in OPTIONS.by_hand():
+            name = option.removeprefix("--")
+            given[name] = value if name in LoadChange.__struct_fields__ else int(value)
         else:
             given["settings"].append(text)
     return given

@@ -93,8 +93,8 @@ def run(
 ) -> Run:
     """Runs a scenario like ``chainsim run``, and returns a ``Run``.
 
-    The first arguments are those of ``load``. With ``out``, the run folder is saved in that
-    directory, with a trace of the detail ``trace``. ``rate``, ``duration``,
+    The arguments that ``load`` also has mean the same here. With ``out``, the run folder is saved
+    in that directory, with a trace of the detail ``trace``. ``rate``, ``duration``,
     ``stages=["20s:100"]`` and ``limits=["p99 < 1s"]`` act like the command's options. Without a
     scenario, it runs ``sandbox``.
     """

@@ -33,6 +33,7 @@ from chainsim.studies.stress.page.sheets import stress_page
 from chainsim.studies.stress.ranking import Ranking
 from chainsim.studies.stress.runs import Progress, Runs
 from chainsim.studies.stress.selection import quoted_rows
+from chainsim.support.change_options import as_options
 from chainsim.support.exit_codes import ExitCode, Refused, decisive_exit_code
 from chainsim.support.output_files import to_valid_unicode, write_or_refuse
 from chainsim.support.text.quantities import long_duration, plural
@@ -213,6 +214,8 @@ def _digest(options: Options) -> str:
             n for n, it in enumerate(settings, 1) if it.field in ("validators", "calendar.start")
         ]
         texts.insert(max(before, default=0), f"--validators={size}")
+    others = msgspec.structs.replace(options.overrides, settings=(), protocol=None, validators=None)
+    texts += as_options(others)
     scenario = to_valid_unicode(options.scenario)
     encodable = msgspec.structs.replace(options, scenario=scenario, overrides=texts)
     return sha256(msgspec.json.encode(encodable)).hexdigest()

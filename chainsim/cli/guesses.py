@@ -12,6 +12,7 @@ from typing import Final
 import click
 
 from chainsim.cli.common import output
+from chainsim.support.change_options import OPTIONS
 from scenarios.errors import typo_hint
 from scenarios.support import data_files, shell
 
@@ -75,7 +76,7 @@ USUAL_WORDS: Final = {
 
 _FOR_ARGUMENT: Final = ("--scenario", "--config", "--file", "--benchconfig", "--name", "-f", "-c")
 """The options with which other tools take what a command here takes as its argument."""
-_OF_RUN: Final = ("--validators", "--fault", "--protocol", "--rate", "--duration", "--stage")
+_OF_RUN: Final = ("--protocol", *OPTIONS.by_hand())
 """The options with which ``run`` changes a scenario."""
 
 

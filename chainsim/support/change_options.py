@@ -9,7 +9,7 @@ from scenarios.syntax.changes import Changes, Wording
 from scenarios.syntax.overrides import quote_override
 
 OPTIONS: Final = Wording(
-    "--set", "--validators", "--fault", "--limit", "--rate", "--duration", "--stage"
+    **{name: f"--{name}" for name in Wording.__struct_fields__ if name != "setting"}
 )
 
 

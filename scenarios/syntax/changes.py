@@ -16,7 +16,7 @@ from enum import Flag, auto
 from typing import Final
 
 import msgspec
-from msgspec.structs import replace
+from msgspec.structs import astuple, replace
 
 from scenarios.syntax.overrides import Setting, parse_setting
 
@@ -50,6 +50,10 @@ class Wording(msgspec.Struct, frozen=True):
     rate: str = "rate"
     duration: str = "duration"
     stage: str = "stage"
+
+    def by_hand(self) -> list[str]:
+        """The names of the *changes by hand*, which are all except settings and limits."""
+        return [name for name in astuple(self) if name not in (self.setting, self.limit)]
 
 
 class LoadChange(msgspec.Struct, frozen=True):

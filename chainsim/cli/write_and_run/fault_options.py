@@ -5,6 +5,8 @@ import textwrap
 from collections.abc import Sequence
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.cli.common import output
 from chainsim.cli.common.scenario_argument import load
 from chainsim.support.change_options import OPTIONS
@@ -17,7 +19,7 @@ from scenarios.loading.reading.fault_line import EXAMPLES
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.support import shell
 from scenarios.support.short_lists import join_capped
-from scenarios.syntax.changes import Changes
+from scenarios.syntax.changes import Changes, LoadChange
 from scenarios.syntax.shorthands import MAX_VALIDATORS
 
 _SYNTAX: Final = (
@@ -53,7 +55,10 @@ def refuse_unquoted_fault(arguments: Sequence[str], faults: Sequence[str]) -> No
 
 def print_fault_help(source: str, changes: Changes) -> None:
     """Prints an example of each kind of fault, and the names that a scenario's faults can use."""
-    scenario = load(source, changes)
+    # These changes name no node, and need not be valid yet while the user asks for help.
+    scenario = load(
+        source, replace(changes, protocol=None, faults=(), load=LoadChange(), limits=())
+    )
     nodes = [node.id for node in ledger_nodes(scenario)]
     clients = [party.id for party in merged_genesis(scenario).parties if party.id not in nodes]
     output.write("Kinds of faults, with examples for the scenario sandbox:\n")

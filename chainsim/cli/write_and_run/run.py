@@ -216,9 +216,6 @@ def command(
         sizes = () if validators is None else fault_options.parse_validator_counts(validators)
         size = sizes[0] if sizes else None
         fault_options.refuse_unquoted_fault(sources, faults)
-        if {"help", "list"}.intersection(faults):
-            fault_options.print_fault_help(sources[0], changes_of(overrides, None, size))
-            return 0
         # A list of protocols or of network sizes is shorthand for --vary.
         if protocol and "," in protocol:
             vary = (f"consensus.protocol={protocol}", *vary)
@@ -229,6 +226,9 @@ def command(
             overrides, protocol or None, size, faults,
             rate=rate, duration=duration, stages=stages, limits=limits,
         )  # fmt: skip
+        if {"help", "list"}.intersection(faults):
+            fault_options.print_fault_help(sources[0], changes)
+            return 0
         request = Request(sources=sources, changes=changes, vary=vary, sizes=sizes, **given)
         request = rate_options.with_rates(_fitted_to_real_time(request))
         several = len(sources) > 1 or batch.is_folder(sources[0])

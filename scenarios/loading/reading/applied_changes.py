@@ -73,16 +73,12 @@ class AppliedChanges:
 
     def _change_by_hand(self) -> str | None:
         """The user's name for the first change by hand; None if there is none."""
-        changes, wording = self._changes, self.wording
-        is_given = {
-            wording.stage: bool(changes.load.stages),
-            wording.rate: changes.load.rate is not None,
-            wording.duration: changes.load.duration is not None,
-            wording.validators: changes.validators is not None,
-            wording.fault: bool(changes.faults),
-            "A typed command": Purpose.TYPED in self.purpose,
-        }
-        return next((name for name in is_given if is_given[name]), None)
+        if self._changes.load.stages:  # They replace a rate and a duration.
+            return self.wording.stage
+        for name, _ in self._changes.named_texts():
+            if name in self.wording.by_hand():
+                return name
+        return "A typed command" if Purpose.TYPED in self.purpose else None
 
     def prepare(self, source: Source) -> None:
         """Make the changes that come before the settings, which can therefore undo them."""
