@@ -94,6 +94,11 @@ external: Final = _exec_option(
     own_protocol.select_command,
     "Start this command as the consensus protocol (docs/guides/any-language.md).",
 )
+external_or_classes: Final = _exec_option(
+    "COMMAND",
+    own_protocol.trust,
+    "Start this command as the consensus protocol (docs/guides/any-language.md).",
+)
 trusted_code: Final = _exec_option(
     "CODE",
     own_protocol.trust,

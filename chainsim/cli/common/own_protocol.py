@@ -34,6 +34,9 @@ LOADED: Final[ContextVar[UsersCode]] = ContextVar("code")
 COMMAND: Final[ContextVar[str | None]] = ContextVar("command", default=None)
 """The value of ``--exec``: the command line that starts a protocol in another process."""
 
+CLASSES: Final[ContextVar[Sequence[str]]] = ContextVar("classes", default=())
+"""The ``module:Class`` names in ``--exec``."""
+
 PREFIX: Final[ContextVar[str]] = ContextVar("prefix", default="")
 """``PYTHONHASHSEED=N``, if the loaded protocol needs a fixed hash seed to repeat a run. It is put
 before the commands that chainsim suggests to the user."""
@@ -61,9 +64,24 @@ def trust(values: Sequence[str]) -> None:
         else:
             commands.append(value)
     select_command(commands)
+    CLASSES.set(classes)
     if classes:
         allow_users_code(classes)
         allow_local_imports()
+
+
+def refuse_unused_classes(scenarios: Sequence[Scenario], drawn: Sequence[str]) -> None:
+    """Raises ``Refused`` for a class in ``--exec`` that neither a scenario nor the ``drawn``
+    behaviours name. The user may believe that the option selects it for the test."""
+    from chainsim.support.exit_codes import Refused
+    from scenarios.user_code.users_code import users_code_of_all
+
+    used = users_code_of_all(scenarios, drawn)
+    for name in CLASSES.get():
+        if name not in used:
+            raise Refused(
+                f"--exec: the scenario doesn't use {name}; select it with --protocol or --set"
+            )
 
 
 def allow_local_imports() -> None:

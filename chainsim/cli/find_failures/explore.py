@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import rich_click as click
 
-from chainsim.cli.common import options, output
+from chainsim.cli.common import options, output, own_protocol
 from chainsim.cli.common.scenario_argument import load
 from chainsim.support.exit_codes import ExitCode, Refused, decisive_exit_code
 from chainsim.users_protocols.external.commands import exec_flag
@@ -123,7 +123,7 @@ def _require_scenario(context: click.Context, _: click.Parameter, name: str | No
 @options.as_json
 @options.junit
 @options.out("Folder for failing runs, and for the journal that --resume reads.")
-@options.external
+@options.external_or_classes
 def command(
     scenario: str,
     seeds: str,
@@ -174,6 +174,7 @@ def command(
             load(scenario, changes.with_settings(texts), purpose=Purpose.SWEEP, to_run=True)
             for texts in varied
         ]
+        own_protocol.refuse_unused_classes(bases, (plan.behaviours or "").split(","))
         with interruptible():
             done = explore(list(zip(rows, bases, strict=True)), plan, Terminal())
         reports = [report for _, report in done]

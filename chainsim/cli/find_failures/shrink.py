@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     "--save-regressions", is_flag=True, help="Also copy it to regressions/, which the tests run."
 )
 @options.as_json
-@options.external
+@options.trusted_code
 def command(
     run: str,
     check: str,

@@ -37,7 +37,7 @@ WIDTH: Final = 30
 )
 @options.jobs
 @options.as_json
-@options.external
+@options.trusted_code
 def command(
     run: str,
     check: str,

@@ -85,6 +85,19 @@ def test_a_replay_accepts_the_names_of_contracts(chainsim):
     assert done.returncode == 0, done.stderr
 
 
+@pytest.mark.parametrize("command", ["shrink @last", "when @last"])
+def test_commands_on_failures_accept_the_names_of_contracts(chainsim, command):
+    done = chainsim(*command.split(), "--exec", BOTH, COLUMNS="300")
+    assert "it violates nothing" in done.stderr  # so the run was executed
+
+
+def test_a_sweep_accepts_only_the_names_of_its_own_classes(chainsim):
+    sweep = ("explore", "calls.toml", "--seeds", "0:1", "--jobs", "1", "--exec")
+    assert chainsim(*sweep, BOTH).returncode == 0
+    refused = chainsim(*sweep, "mine:Protocol", COLUMNS="300")
+    assert (refused.returncode, "doesn't use mine:Protocol" in refused.stderr) == (2, True)
+
+
 def test_an_earlier_state_needs_code_only_once_a_block_uses_a_contract(chainsim):
     assert chainsim("show", "@last", "dealer-a", "--at", "500ms").returncode == 0
     refused = chainsim("show", "@last", "dealer-a", "--at", "3s", COLUMNS="300")
