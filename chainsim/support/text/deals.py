@@ -21,7 +21,7 @@ DEAL_LINES: Final[dict[SettledKind, str]] = {
     "burn": "{sender} burns {quantity} held by {giver}",
     "buy-back": "{taker} buys back {quantity} from {giver} for {cash}",
     "claim": "{taker} pays {giver} {cash} for a coupon of {asset} that a late delivery missed",
-    "coupon": "{taker} pays {giver} a coupon of {cash} on {asset}",
+    "coupon": "{taker} pays {giver} {income} of {cash} on {asset}",
     "credit": "{taker} draws {quantity} of credit",
     "mint": "{sender} mints {quantity} for {taker}",
     "move": "{sender} moves {quantity} from {giver} to {taker}",
@@ -87,6 +87,7 @@ def deal_line(
         asset=deal.asset,
         quantity=quantity,
         cash=cash,
+        income="an income" if deal.is_income else "a coupon",
     )
     if (price := price_of(deal, units)) is not None:
         line += f" at {price:,f}"

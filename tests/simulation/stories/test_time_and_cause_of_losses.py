@@ -51,6 +51,20 @@ def test_each_of_two_losses_has_its_time_and_one_cause():
     assert everything.count("the scenario has no step that pays this") == 1
 
 
+@pytest.mark.parametrize("expect", [{}, {"beside": "undisturbed"}], ids=["alone", "compared"])
+def test_a_coupon_that_waits_for_its_day_to_open_names_the_central_bank(expect):
+    changes = {
+        "duration": "60h",
+        "expect": expect,
+        "workload": [{"kind": "days"}, {"kind": "coupons"}],
+        "faults": ["crash node=cbk at=23h for=34h"],
+    }
+    run = chainsim.run(MARKET | changes)
+    everything = told(run.summary, run.scenario)
+    assert "because the central bank was absent" in everything
+    assert "the network was out" not in everything
+
+
 def test_a_full_screen_leaves_out_the_finality_before_a_loss():
     # Steps that fail, and faults of their own, take the lines that the losses need.
     unfunded = [

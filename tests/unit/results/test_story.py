@@ -258,7 +258,7 @@ def test_the_close_of_a_day_that_was_never_opened_is_no_resumption():
         "the central bank was absent for at least 28 h, and business waited for it; "
         "the stop lasted at least 10 h 30 min"
     )
-    assert "stalled the business day 2027-05-04 was not opened |" in told(run.summary)
+    assert "stalled the business day 2027-05-04 was not opened on time |" in told(run.summary)
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from chainsim.report.wording.settlements.grounds import ledger_reason
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.support.exit_codes import ExitCode
@@ -137,6 +138,35 @@ def test_refused_page_is_harmless_if_a_retry_completes_the_payment() -> None:
     script = f'[[workload]]\nkind = "script"\nsteps = [{{ at = "31s", from = "sbp", {mint} }}]'
     result = run("8.00", "workload[1].attempts=2", "expect.obligations=paid", more=script)
     assert result.exit_code == ExitCode.OK
+
+
+FUNDING = """[[workload]]
+kind = "script"
+[[workload.steps]]
+at = "31s"
+from = "sbp"
+tx = "CASH_MINT"
+body = { account = "mof/cash", amount = "309.00 USD" }
+"""
+
+
+@pytest.mark.slow
+def test_redemption_behind_a_refused_coupon_is_planned_for_its_first_attempt() -> None:
+    def planned(result: RunResult) -> set[int | None]:
+        rows = result.measures.tables.settlements.rows
+        return {row.plan.at_us for row in rows if row.kind == "redemption"}
+
+    retried = run("0.00", "workload[1].attempts=2", "workload[1].page=3", more=FUNDING)
+    assert planned(retried) == planned(run("309.00", "workload[1].page=3")) != set()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("funding", ["", FUNDING], ids=["never-funded", "funded-later"])
+def test_default_points_to_attempts_only_if_the_cash_came_later(funding: str) -> None:
+    money = run("0.00", more=funding).money
+    (unpaid,) = (setback for setback in money.setbacks if setback.result == "unpaid")
+    assert bool(unpaid.lacks_retry) == bool(funding)
+    assert ('"attempts"' in ledger_reason(money, unpaid)) == bool(funding)
 
 
 def test_zero_opening_balance_needs_a_known_asset_and_does_not_misplace_other_errors() -> None:

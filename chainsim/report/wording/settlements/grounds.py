@@ -70,6 +70,11 @@ def ledger_reason(money: Settlements, *group: Setback) -> str:
     # A refusal for being too early doesn't explain why a settlement was late.
     if has_settled and setback.code == E_NOT_DUE:
         return ""
+    if all(member.lacks_retry for member in group):
+        why += (
+            "; the cash was there later, but a refused payment is sent again only as often as "
+            '"attempts" of a "coupons" workload says'
+        )
     return f"the ledger {'at first ' if has_settled else ''}refused it because {why}"
 
 

@@ -13,6 +13,7 @@ from chainsim.report.wording.names import Names
 from chainsim.results.figures.legacy import legacy_setbacks
 from chainsim.results.values.changes import Cause
 from chainsim.results.values.money.setbacks import Parties, Setback
+from chainsim.results.values.service.periods import Outage
 from chainsim.results.values.summary import RunSummary
 
 
@@ -28,10 +29,9 @@ def named_setbacks(summary: RunSummary, names: Names) -> Iterator[Setback]:
         # The window lasts from the first planned time to the last deadline. An outage that covers
         # it is the cause, even without a comparison with a run without faults.
         window = setback.window_us
-        if window and any(
-            outage.from_us <= window[0] and window[1] <= outage.until_us for outage in outages
-        ):
-            cause = Cause("outage")
+        for outage in outages:
+            if window and outage.from_us <= window[0] and window[1] <= outage.until_us:
+                cause = names.in_cause(_cause_of_outage(summary, outage))
         yield replace(
             setback,
             order=setback.order and names.in_order(setback.order),
@@ -40,3 +40,18 @@ def named_setbacks(summary: RunSummary, names: Names) -> Iterator[Setback]:
             payees=named(setback.payees),
             cause=cause,
         )
+
+
+def _cause_of_outage(summary: RunSummary, outage: Outage) -> Cause:
+    """The absent central bank if the service waited for it to open a day, or else the network."""
+    unopened = [period for period in outage.periods if period.reason.kind == "day-not-opened"]
+    of_network = [period for period in outage.periods if period.reason.kind != "day-not-opened"]
+    for absence in (summary.highlights and summary.highlights.operator_absences) or ():
+        if any(
+            absence.from_us < period.until_us and period.from_us < absence.until_us
+            for period in unopened
+        ):
+            return Cause(
+                "absent", absence.party, "DAY_OPEN", of_network[0] if of_network else UNSET
+            )
+    return Cause("outage")

@@ -24,7 +24,7 @@ from chainsim.results.figures.money.worst_rows import limit_of
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.changes import Cause, merge_causes
-from chainsim.results.values.money.obligations import BREACHES, Comparison, Kind
+from chainsim.results.values.money.obligations import BREACHES, DECLARED_PREFIX, Comparison, Kind
 from chainsim.results.values.money.orders import merge_orders
 from chainsim.results.values.money.setbacks import (
     Business,
@@ -293,6 +293,24 @@ def _setback(
         is_foreseen=(first.result == "unpaid" and is_due_later) or UNSET,
         is_extra=first.is_extra or UNSET,
         is_offset=first.is_offset or UNSET,
+        lacks_retry=(code == E_FUNDS and _lacks_retry(group, table)) or UNSET,
+    )
+
+
+def _lacks_retry(group: Sequence[Portion], table: SettlementTable) -> bool:
+    """Whether the rows are unpaid coupons or redemptions that their issuers could pay at the end.
+    A declared payment doesn't count, because it is sent again on every business day."""
+    owed = Counter[tuple[str, str]]()
+    for part in group:
+        row = part.row
+        is_payout = row.kind in ("coupon", "redemption")
+        if part.result != "unpaid" or not is_payout or row.reference.startswith(DECLARED_PREFIX):
+            return False
+        payer, _ = row.accounts(part.account)
+        owed[payer, row.currency] += row.amounts[part.account] or 0
+    return all(
+        0 < amount <= table.closing.get((payer, currency, "free"), 0)
+        for (payer, currency), amount in owed.items()
     )
 
 

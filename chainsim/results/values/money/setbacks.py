@@ -115,6 +115,8 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
     is_offset: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if only the faults made the rows fail or late, but the loss was made up for, as when
     another order took their place. The origin is then ``anyway``."""
+    lacks_retry: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set for unpaid coupons or redemptions whose issuer lacked the cash, but has it at the end."""
 
     @property
     def defaults(self) -> tuple[Business, ...]:

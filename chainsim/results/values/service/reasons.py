@@ -41,7 +41,7 @@ TEMPLATES: Final[dict[Kind, str]] = {
     "reconnecting": "connections [recover|recovered] after a fault",
     "clients-cut-off": "all clients [are|were] cut off from validators that they [need|needed]",
     "messages-lost": "no {subject} message [reaches|reached] a quorum",
-    "day-not-opened": "the business day {subject} was not opened",
+    "day-not-opened": "the business day {subject} was not opened on time",
     "empty-blocks": "only empty blocks [are|were] decided",
     "queue-stuck": "the {subject} of {nodes} [is|was] saturated",
     "unexplained": "a quorum [is|was] up, but no request [becomes|became] final",

@@ -9,6 +9,8 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.contracts import Hold, Table, call
+from chainsim.support.text.deals import deal_line
+from chainsim.support.text.subjects import Subjects
 from nodes.ledger.audit import audit_state
 from nodes.ledger.contracts.program import ContractProgram
 from nodes.ledger.conventions.terms import Tax, Terms
@@ -333,6 +335,16 @@ def test_receipt_of_several_payments_splits_into_deals() -> None:
         *(("coupon", holder, None, MILLION, MILLION // 10) for holder in holders),
         *(("redemption", holder, 50 * MILLION, 55 * MILLION, MILLION // 2) for holder in holders),
     ]
+
+
+def test_statement_calls_a_declared_income_an_income() -> None:
+    market = Governed()
+    market.income("0.01")
+    receipt, genesis = market.ok("sbp", "PAY_DUE", series=BOND), market.ledger.genesis
+    data = data_by_name(receipt.data)
+    deal, *_ = settled_deals("PAY_DUE", data, receipt.postings, genesis.series[0])
+    assert deal.is_income
+    assert " an income of " in deal_line(deal, "sbp", Subjects.of(genesis))
 
 
 def test_redemption_for_no_cash_is_a_deal_of_the_issuer_and_no_burn() -> None:

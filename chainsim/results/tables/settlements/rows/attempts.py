@@ -71,15 +71,37 @@ def with_refusals_ahead(rows: Sequence[Movement], clock: BusinessClock) -> list[
     series has the code and receipt of that refusal.
 
     The ledger pays a series in order, and answers E_NOT_DUE to whatever is out of turn. An issuer
-    that can't pay the last coupon has thus defaulted on the principal too."""
+    that can't pay the last coupon has thus defaulted on the principal too. If a retry pays it
+    late, the delay counts from the refused attempt."""
     refused = defaultdict[str, list[Movement]](list)
     for row in rows:
-        attempt = row.plan.attempt if row.kind in _PAYOUTS else None
-        if attempt and attempt.code.startswith("E_") and attempt.code not in (E_NOT_DUE, E_DUP):
+        if _refused_payout(row):
             refused[row.series].append(row)
     return [
-        _behind(row, refused[row.series], clock) if refused.get(row.series) else row for row in rows
+        _from_first_attempt(_behind(row, refused[row.series], clock), clock)
+        if refused.get(row.series)
+        else row
+        for row in rows
     ]
+
+
+def _refused_payout(row: Movement) -> RequestRow | None:
+    """The attempt at a coupon or redemption that the ledger refused, unless it was out of turn."""
+    attempt = row.plan.attempt if row.kind in _PAYOUTS else None
+    if attempt and attempt.code.startswith("E_") and attempt.code not in (E_NOT_DUE, E_DUP):
+        return attempt
+    return None
+
+
+def _from_first_attempt(row: Movement, clock: BusinessClock) -> Movement:
+    """``row``, planned for its refused attempt if it is a payout that a retry made late."""
+    attempt, day = _refused_payout(row), row.due.date
+    if row.outcome != "late" or not (attempt and day):
+        return row
+    if not (clock.start_of(day) or 0) <= attempt.due_us < (row.plan.at_us or 0):
+        return row
+    plan = replace(row.plan, step=attempt.step, at_us=attempt.due_us, step_start_us=0)
+    return replace(row, plan=plan)
 
 
 def _behind(row: Movement, refused: Iterable[Movement], clock: BusinessClock) -> Movement:
