@@ -139,7 +139,7 @@ class Forks[T]:
         self._receivers[reader] = on_result
         self.wait_for_room()
 
-    def expect(self, reader: Connection, on_result: Callable[[T], None] | None) -> None:
+    def expect[R](self, reader: Connection, on_result: Callable[[R], None] | None) -> None:
         """Register a job that was started elsewhere. It takes a slot until ``send_result`` answers
         on ``reader``. Without ``on_result``, it is a background job, which ``wait`` ignores."""
         self._receivers[reader] = on_result

@@ -21,7 +21,7 @@ from contextlib import suppress
 from functools import partial
 from math import ceil
 from multiprocessing.connection import Connection, Pipe
-from typing import Final
+from typing import Final, NoReturn
 
 from msgspec.structs import replace
 
@@ -72,12 +72,14 @@ class SharedRun:
         forks: Forks[RunRow],
         needs: Needs,
         likely: Iterable[int] = (),
+        on_baseline: Callable[[dict[str, int]], None] | None = None,
     ) -> None:
         """Begin the shared run, as a job in the process pool ``forks``.
 
         ``tasks`` maps an index to a scenario and its settings, and ``can_branch`` must hold for
         all. Snapshots are timed for the tasks ``likely`` to be started, by default for all.
-        ``needs`` has each branch's follow-ups, as for ``measure``.
+        ``needs`` has each branch's follow-ups, as for ``measure``. ``on_baseline`` receives the
+        figures of the run without faults; if it is given, ``forks.wait`` waits for that run too.
         """
         self._tasks: Final = tasks
         self._forks: Final = forks
@@ -98,7 +100,7 @@ class SharedRun:
         self._outcome, self._outcome_writer = Pipe(duplex=False)
         self._children.fork(partial(send_result, self._begin, self._outcome_writer), is_parent=True)
         self._close_run_connections()
-        forks.expect(self._outcome, None)
+        forks.expect(self._outcome, on_baseline)
 
     def start(
         self,
@@ -147,18 +149,19 @@ class SharedRun:
 
     # The methods below run in forks.
 
-    def _begin(self) -> None:
+    def _begin(self) -> dict[str, int]:
         # A garbage collection would touch, and so copy, every page that a fork shares.
         with gc_disabled(), attach_error_origin(self._market):
-            self._snapshot_or_finish(MeteredRun(self._market, self._needs))
+            return self._snapshot_or_finish(MeteredRun(self._market, self._needs))
 
-    def _snapshot_or_finish(self, run: MeteredRun) -> None:
-        """Become the next snapshot, or finish the baseline after the last one."""
+    def _snapshot_or_finish(self, run: MeteredRun) -> dict[str, int]:
+        """Become the next snapshot. After the last, finish the baseline and return its figures."""
         simulation = run.simulation
         if not self._inboxes:
             with attach_error_origin(self._market):
-                self._baseline.write(end_as_baseline(simulation, exit_if_orphaned))
-            return
+                baseline = end_as_baseline(simulation, exit_if_orphaned)
+                self._baseline.write(baseline)
+            return baseline.metrics
         at_us = min(self._inboxes)
         with attach_error_origin(self._market):
             simulation.run_before(at_us, exit_if_orphaned)
@@ -170,9 +173,9 @@ class SharedRun:
 
         self._children.fork(continue_run, is_parent=True)
         self._close_run_connections()
-        self._serve_branch_requests(run, inbox)
+        return self._serve_branch_requests(run, inbox)
 
-    def _serve_branch_requests(self, run: MeteredRun, inbox: socket.socket) -> None:
+    def _serve_branch_requests(self, run: MeteredRun, inbox: socket.socket) -> NoReturn:
         """Fork a branch for each request, until this process is ended."""
         while True:
             await_readable(inbox)

@@ -5,13 +5,13 @@ here add the starts that hit them, and move those that would give a misleading r
 """
 
 import datetime
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from chainsim.support.text.moments import clock_of
 from scenarios.plan.openings import hours_of
 from scenarios.schema import Scenario
-from scenarios.values.units import MINUTE_US
+from scenarios.values.units import CLOCK_DAY_US, MINUTE_US
 from scenarios.workload.auction import Auction
 
 
@@ -74,6 +74,29 @@ def clear_of_close(scenario: Scenario, start_us: int, length_us: int) -> int:
     if end_us in _cut_offs_us(scenario) or (end and end.time() == datetime.time.min):
         return max(0, start_us - MINUTE_US)
     return start_us
+
+
+def day_ends_us(scenario: Scenario) -> list[int]:
+    """The times after which a payment counts as late or as overnight: closes and midnights."""
+    start = clock_of(scenario).moment(0)
+    assert start is not None, "a stress test has real days"
+    since_midnight = start - start.replace(hour=0, minute=0, second=0, microsecond=0)
+    first_us = CLOCK_DAY_US - since_midnight // datetime.timedelta(microseconds=1)
+    return [*_cut_offs_us(scenario), *range(first_us, scenario.duration + 1, CLOCK_DAY_US)]
+
+
+def clear_of_ends(ends_us: Iterable[int], returns_us: Collection[int], start_us: int) -> int:
+    """Move a start back until nobody returns within a minute of a day's end, on either side.
+
+    ``returns_us`` has the times after the start at which parties are served again. This is stricter
+    than ``clear_of_close``, for a study in which the largest late amount is itself the answer.
+    """
+    # An outage from one of these starts would let a party return exactly at a day's end.
+    exact_us = [end_us - return_us for end_us in ends_us for return_us in returns_us]
+    for avoided_us in sorted(exact_us, reverse=True):
+        if abs(start_us - avoided_us) < MINUTE_US:
+            start_us = avoided_us - MINUTE_US
+    return max(0, start_us)
 
 
 def times_between_closes(one: Scenario, other: Scenario, length_us: int) -> Iterator[KeyTime]:

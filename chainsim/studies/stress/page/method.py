@@ -20,7 +20,7 @@ from chainsim.studies.stress.findings.labels import Axes, labels, labels_by_poin
 from chainsim.studies.stress.findings.values import Findings
 from chainsim.studies.stress.outages.key_times import auction_times
 from chainsim.studies.stress.ranking import HELD_UP, Ranking
-from chainsim.studies.stress.search.worst import BUDGET_STEPS
+from chainsim.studies.stress.search.chooser import BUDGET_STEPS
 from chainsim.support.text.moments import clock_of
 from chainsim.support.text.prose import first_few, join_with_and, sentences
 from chainsim.support.text.quantities import long_duration, plural

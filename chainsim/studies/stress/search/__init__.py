@@ -12,8 +12,8 @@ the same first transaction, but ends sooner.
 - ``own_starts`` lists those starts, and those from which an outage ends just before a deadline
   or just after an authority's order.
 - ``sketch`` and ``queue_run`` compare them roughly. No amount of a sketch is ever shown.
-- ``worst`` picks the starts to screen: the best by their sketches or, if a sketch can't model the
-  market's business, all that a budget allows.
+- ``chooser`` picks one target's starts to screen: the best by their sketches or, if a sketch can't
+  model the market's business, all that a budget allows. ``worst`` does so for a whole test.
 - ``added_outages`` screens them, and adds the worst to the test.
 
 Neither a sketch nor screening can be trusted on what slips past a delayed order of an authority,

@@ -7,7 +7,7 @@ A *target* is what the test takes down, such as a bank. Only a few start times a
 - The *deadline starts* let the outage end just before a payment's deadline.
 
 If there are too many, ``initial_starts`` samples them by value, and ``starts_near_worst`` then
-refines the search around the worst one. The module ``worst`` runs them. A *close* is the end of a
+refines the search around the worst one. The module ``chooser`` runs them. A *close* is the end of a
 business day.
 """
 

@@ -24,7 +24,7 @@ def stress(day, targets, folder):
 def test_a_target_keeps_its_largest_failure_beside_its_hold_up_and_larger_failures_of_others(
     tmp_path, monkeypatch, screened_steps
 ):
-    monkeypatch.setattr("chainsim.studies.stress.search.worst.SCREENED_STEPS", screened_steps)
+    monkeypatch.setattr("chainsim.studies.stress.search.chooser.SCREENED_STEPS", screened_steps)
     day = log(
         ("10:11:00", "alder", "cedar", 2000),
         ("12:41:00", "alder", "birch", 400, "13:40:00"),
@@ -76,7 +76,7 @@ def test_a_failure_through_an_unqueued_transfer_is_found_within_the_budget(tmp_p
 def test_the_largest_failure_is_a_lower_bound_if_a_target_is_beyond_the_budget(
     tmp_path, monkeypatch
 ):
-    monkeypatch.setattr("chainsim.studies.stress.search.worst.BUDGET_STEPS", 100)
+    monkeypatch.setattr("chainsim.studies.stress.search.chooser.BUDGET_STEPS", 100)
     test = stress(KNOCK_ON, ["alder.desk", "birch"], tmp_path)
     [name] = test.findings.scope.beyond_budget
     assert "alder" in name.lower()

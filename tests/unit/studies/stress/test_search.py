@@ -147,7 +147,7 @@ def test_the_sketch_alone_finds_a_knock_on_effect_a_deadline_and_a_late_finish(
     tmp_path, monkeypatch, screened_steps
 ):
     """With no screened finalists, as in a large market, the sketch decides."""
-    monkeypatch.setattr("chainsim.studies.stress.search.worst.SCREENED_STEPS", screened_steps)
+    monkeypatch.setattr("chainsim.studies.stress.search.chooser.SCREENED_STEPS", screened_steps)
     # Birch needs one of Alder's two small payments, and only a start at 11:30 withholds both.
     day = log(
         ("10:20:00", "alder", "cedar", 700),
@@ -166,7 +166,7 @@ def test_the_sketch_alone_finds_a_knock_on_effect_a_deadline_and_a_late_finish(
 
 @pytest.mark.slow
 def test_a_sketch_with_several_steps_in_a_block_finds_a_knock_on_effect(tmp_path, monkeypatch):
-    monkeypatch.setattr("chainsim.studies.stress.search.worst.SCREENED_STEPS", 0)
+    monkeypatch.setattr("chainsim.studies.stress.search.chooser.SCREENED_STEPS", 0)
     monkeypatch.setattr("chainsim.studies.stress.search.sketch.MAX_BLOCKS", 30)
     noise = [(f"{10 + n // 12}:{5 * (n % 12):02}:30", "cedar", "alder", 1) for n in range(60)]
     day = log(
