@@ -34,7 +34,7 @@ from chainsim.results.tables.requests.censorship import Censorship
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.changes import Cause, merge_causes
 from chainsim.results.values.normal_wait import NormalWait
-from chainsim.results.values.service.periods import OUTAGE_STATES, Period
+from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.spans import Spans
 from chainsim.trace.entry_access import Troubles
 from consensus.types import NodeId
@@ -58,17 +58,9 @@ class Delays:
         self._requests: Final = requests
         self._censorship: Final = Censorship(requests, context.faults)
         self._funds: Final = Funds(pairs, context.opening)
+        self._unserved: Final = requests.service.of_network.spans(*OUTAGE_STATES)
+        self._outages: Final = requests.service.of_network.outages()
         self._openings: Final = [row for row in requests.planned if row.type == "DAY_OPEN"]
-        service = requests.service.of_network
-        unopened = Spans(self._waits_for_opener(service.periods))
-        self._unserved: Final = service.spans(*OUTAGE_STATES) & ~unopened
-        """When the network was out. It is not, while it only waits for a party to open the day."""
-        self._outages: Final = [
-            outage
-            for outage in service.outages()
-            if self._unserved.within(outage.from_us, outage.until_us)
-        ]
-        self._unopened: Final = unopened
         self._new_accounts: Final[dict[str, RequestRow]] = {}
         """Account -> the step that opens it when an investor moves to a new custodian."""
         for row in requests.planned:
@@ -190,8 +182,6 @@ class Delays:
         rows = [*rows, *self._awaited_steps(rows[0]), *self._account_opening_steps(rows)]
         if censored := merge_causes(self._censorship_cause(row, from_us, until_us) for row in rows):
             return censored
-        if self._unopened.within(from_us, until_us):
-            rows += self._openings
         absent, away = self._blame_absent_senders(rows, from_us, until_us)
         absent_us, outage_us = (spans.within(from_us, until_us) for spans in (away, self._unserved))
         served_us = until_us - from_us - outage_us
@@ -216,15 +206,6 @@ class Delays:
             key=lambda outage: min(outage.until_us, until_us) - max(outage.from_us, from_us),
         )
         return Cause("outage", outage=longest.cause_between(from_us, until_us))
-
-    def _waits_for_opener(self, periods: Iterable[Period]) -> Iterator[tuple[int, int]]:
-        """Yield the spans in which a day was not open because the party that opens it was away."""
-        for period in periods:
-            span = period.from_us, period.until_us
-            if period.reason.kind == "day-not-opened" and any(
-                self._away(opening).within(*span) for opening in self._openings
-            ):
-                yield span
 
     def _awaited_steps(self, row: RequestRow) -> Iterator[RequestRow]:
         """Yields the earlier steps that ``row`` could not be sent without: the opening of its day,
