@@ -27,7 +27,7 @@ from chainsim.results.values.spans import Spans
 
 LOOK_AHEAD: Final = 20
 """The number of upcoming payments that get a row before they are due."""
-_PARTS: Final[tuple[Part, ...]] = (*COLUMNS, "delayed", "cash_supply")
+_PARTS: Final[tuple[Part, ...]] = (*COLUMNS, "delayed", "cash_supply", "late_cash_supply")
 """The sums in a ``Line``, which holds the totals of one asset."""
 
 
@@ -147,9 +147,8 @@ def _sum_lines_by_asset(lines: Iterable[Line]) -> tuple[Line, ...]:
     totals: dict[str, Line] = {}
     for line in lines:
         known = totals.get(line.asset, Line(asset=line.asset))
-        totals[line.asset] = replace(
-            known,
-            longest_delay_us=max(known.longest_delay_us, line.longest_delay_us),
-            **{part: known.part(part) + line.part(part) for part in _PARTS},
-        )
+        # A part without rows stays as it is, which for some is unset, as in the final totals.
+        sums = {part: known.part(part) + line.part(part) for part in _PARTS if line.part(part)}
+        longest_delay_us = max(known.longest_delay_us, line.longest_delay_us)
+        totals[line.asset] = replace(known, longest_delay_us=longest_delay_us, **sums)
     return tuple(totals.values())
