@@ -22,7 +22,7 @@ from chainsim.results.figures.validators.coalitions import Prospect
 from chainsim.runs.long_runs.idle_cost import long_test_warning
 from chainsim.studies.attack.demonstration import Conditions, demonstrate
 from chainsim.studies.attack.findings import attack_findings, leaders_without_members
-from chainsim.studies.attack.market import AttackedMarket
+from chainsim.studies.attack.market import AttackedMarket, require_attackable
 from chainsim.studies.attack.plans import AttackPlan, Planner, untried
 from chainsim.studies.attack.values import (
     Aim,
@@ -37,9 +37,7 @@ from chainsim.studies.stress.runs import Progress
 from chainsim.support import stopping
 from chainsim.support.exit_codes import ExitCode, Refused, writing
 from chainsim.support.output_files import write_or_refuse
-from consensus.declaring.lookup import PROTOCOLS
 from scenarios.loader import brief_toml
-from scenarios.market.genesis import has_assets
 from scenarios.schema import Scenario
 
 PAGE: Final = "attack.html"
@@ -55,15 +53,7 @@ class AttackJob:
         self, scenario: Scenario, who: Sequence[str], out: Path, reload: Callable[[str], Scenario]
     ) -> None:
         """``reload`` loads the user's input with one more ``--set``, or raises ``Refused``."""
-        if not has_assets(scenario):
-            raise Refused(
-                f'{scenario.name} has no assets to attack; "chainsim new" writes a market'
-            )
-        if scenario.consensus.protocol not in PROTOCOLS:
-            raise Refused(
-                "attack doesn't work with a protocol of your own, whose thresholds are unknown; "
-                "use explore, or --set consensus.protocol=pbft"
-            )
+        require_attackable(scenario)
         self.market: Final = AttackedMarket(scenario, who)
         self._planner: Final = Planner(self.market)
         self._reload: Final = reload

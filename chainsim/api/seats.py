@@ -4,7 +4,7 @@ This serves ``chainsim seats`` and ``chainsim.seats``; a *seat* is a place in th
 downtime follows from the failure and repair times in the scenario's table ``[reliability]``.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from functools import cached_property
 from typing import Any, Final
 
@@ -13,22 +13,19 @@ from msgspec.structs import replace
 
 from chainsim.api.table import Table
 from chainsim.results.figures.validators.coalitions import (
-    GROUPINGS,
     attack_thresholds_for,
     cities_needed,
     leaders_among,
     members_at,
-    require_correct_quorum,
-    smallest,
     to_fork,
     to_halt,
     to_hold_lead,
 )
 from chainsim.results.wording.downtime import NO_LEADER, cause
 from chainsim.runs.follow_ups.failover import yearly_downtime
+from chainsim.studies.planning.seat_groups import require_known_rules, seat_groups
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import GivesHints
-from consensus.declaring.lookup import follows_own_leader_rule
 from consensus.types import max_byzantine, max_faulty, quorum_size
 from scenarios.derived_facts import protocol_declaration, seats
 from scenarios.errors import did_you_mean, join
@@ -36,7 +33,6 @@ from scenarios.places.cities import city_matrix, matrix_names
 from scenarios.places.sites import standby_cities
 from scenarios.plan.later_settings import retuned_scenarios
 from scenarios.plan.node_names import NodeNames
-from scenarios.plan.owners import named_owners
 from scenarios.schema import Scenario, Validator
 from scenarios.syntax.shorthands import city_key
 from scenarios.tables.reliability_spec import ADDED_PREFIX, OVERRIDES, Reliability
@@ -51,12 +47,7 @@ class Seats(GivesHints):
         self, scenario: Scenario, add: Iterable[str], remove: Iterable[str], move: Iterable[str]
     ) -> None:
         """``add``, ``remove`` and ``move`` use the command line's syntax. Raises ``Refused``."""
-        require_correct_quorum(scenario, "seats")
-        if follows_own_leader_rule(protocol_declaration(scenario)):
-            raise Refused(
-                f"seats assumes that leaders take turns, but {scenario.consensus.protocol} has its "
-                "own order (follows_leader); use run with a crash fault, or a shipped protocol"
-            )
+        require_known_rules(scenario)
         current, reliability = seats(scenario), scenario.reliability
         changed = _validators_after_changes(scenario, add, remove, move)
         self.fault_model: Final = protocol_declaration(scenario).fault_model
@@ -104,7 +95,7 @@ class Seats(GivesHints):
                 described["halt"]["validators"],
                 described["fork"]["validators"],
             )
-            at_least = down and bool(down.failover_problem or down.recurring_hours_per_year)
+            at_least = down and down.is_lower_bound
             rows.append((name, *sizes, down and down.hours_per_year, at_least))
         sized = ("set", "validators", "quorum", "to_halt", "to_fork")
         return Table.of((*sized, "downtime_hours_per_year", "at_least"), rows)
@@ -175,32 +166,18 @@ class Seats(GivesHints):
         members, bound, scenario = self.sets[name], self.fault_bound, self.scenarios[name]
         ids, n = [member.id for member in members], len(members)
         leaders = leaders_among(scenario, ids)
-
-        def coalitions(needed: int, sufficient: Sequence[str] = ()) -> dict[str, object]:
-            """The smallest groups that have ``needed`` validators, or that include all of the
-            validators ``sufficient`` (such as all possible leaders)."""
-            # The second way matters only if it takes fewer validators than the first.
-            fewer = [
-                member for member in members if member.id in sufficient and len(sufficient) < needed
-            ]
-            described: dict[str, object] = {"validators": len(fewer) or needed}
-            for kind, group_of in GROUPINGS.items():
-                groups = smallest(map(group_of, members), needed, list(map(group_of, fewer)))
-                described[f"by_{kind}"] = groups if kind != "owner" or named_owners(members) else ()
-            return described
-
         goals = attack_thresholds_for(scenario, ids, ids)
         return {
             "validators": members,
             "quorum": quorum_size(n, bound),
             "max_byzantine": max_byzantine(n, bound),
-            "halt": coalitions(to_halt(n, bound), leaders),
-            "fork": coalitions(to_fork(n, bound)),
+            "halt": seat_groups(members, to_halt(n, bound), leaders),
+            "fork": seat_groups(members, to_fork(n, bound)),
             "downtime": self.downtime.get(name),
             "fault_model": self.fault_model,
             "max_faulty": max_faulty(n, bound),
             "cities_needed": cities_needed(n, bound) if len(leaders) > 1 else None,
-            "hold_lead": coalitions(to_hold_lead(scenario, n), leaders),
+            "hold_lead": seat_groups(members, to_hold_lead(scenario, n), leaders),
             "goals": {goal.value: needed for goal, needed in goals.items()},
             "leaders": leaders,
         } | ({"ordered_us": self.ordered_us[name]} if name in self.ordered_us else {})

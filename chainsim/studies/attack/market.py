@@ -25,6 +25,8 @@ from chainsim.studies.attack.excerpt import Excerpt, ExcerptRun
 from chainsim.studies.attack.members import Members
 from chainsim.studies.attack.powers import Powers
 from chainsim.studies.attack.values import Subject
+from chainsim.support.exit_codes import Refused
+from consensus.declaring.lookup import PROTOCOLS
 from nodes.ledger.conventions.currencies import amount
 from nodes.ledger.execution import Ledger
 from nodes.ledger.outcomes.deals import types_of
@@ -42,7 +44,7 @@ from nodes.ledger.values.bodies import Money
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import CENTRAL_BANK, EXCHANGE, LICENSOR, Account
 from scenarios.derived_facts import conduct, ledger_nodes, seats
-from scenarios.market.genesis import make_genesis, rules_version, under_rules
+from scenarios.market.genesis import has_assets, make_genesis, rules_version, under_rules
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.places.sites import without_lost_entry_nodes
 from scenarios.plan.later_settings import retuned_scenarios
@@ -129,6 +131,17 @@ class TargetLicence(NamedTuple):
     excerpt: Excerpt
     firm: str
     state: str
+
+
+def require_attackable(scenario: Scenario) -> None:
+    """Raises ``Refused`` unless the scenario has assets and a shipped protocol."""
+    if not has_assets(scenario):
+        raise Refused(f'{scenario.name} has no assets to attack; "chainsim new" writes a market')
+    if scenario.consensus.protocol not in PROTOCOLS:
+        raise Refused(
+            "attack doesn't work with a protocol of your own, whose thresholds are unknown; "
+            "use explore, or --set consensus.protocol=pbft"
+        )
 
 
 class AttackedMarket:

@@ -31,7 +31,7 @@ def groups_of(scenario: Scenario) -> dict[str, list[str]]:
     return {selector: selected_node_ids(scenario, selector) or [] for selector in sorted(selectors)}
 
 
-def _resolve_node_ids(scenario: Scenario, who: Sequence[str]) -> set[str]:
+def resolve_node_ids(scenario: Scenario, who: Sequence[str]) -> set[str]:
     """Resolve the user's ids and selectors to node ids. Raises ``Refused`` for a bad one."""
     known = [*groups_of(scenario), *(node.id for node in ledger_nodes(scenario))]
     names = NodeNames.of(scenario, [node.city for node in ledger_nodes(scenario)])
@@ -60,7 +60,7 @@ class Members:
 
     def __init__(self, scenario: Scenario, who: Sequence[str]) -> None:
         require_correct_quorum(scenario, "attack")
-        self.nodes: Final = _resolve_node_ids(scenario, who)
+        self.nodes: Final = resolve_node_ids(scenario, who)
         """The validators and observers that were named."""
         self.validators: Final = tuple(seat.id for seat in seats(scenario))
         self.seated: Final = tuple(id_ for id_ in self.validators if id_ in self.nodes)

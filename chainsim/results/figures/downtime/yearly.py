@@ -152,6 +152,11 @@ class Downtime(msgspec.Struct, frozen=True, kw_only=True):
         downtime depends on the load: a busy network reaches the next such turn almost at once."""
         return self.degraded_hours_per_year if self.rotating_leader else 0.0
 
+    @property
+    def is_lower_bound(self) -> bool:
+        """Whether the true downtime may be longer than ``hours_per_year``."""
+        return bool(self.failover_problem or self.recurring_hours_per_year)
+
 
 def no_quorum(
     ids: Sequence[str],
