@@ -19,10 +19,12 @@ FORKING = (
     "tests/simulation/studies/test_screening.py",
     "tests/simulation/studies/test_shared_run.py",
     "tests/stored/test_stored_stress_tests.py",
+    "tests/unit/cli/test_drawn_designs.py",
     "tests/unit/cli/test_foreign_code.py",
     "tests/unit/cli/test_full_queue.py",
     "tests/unit/cli/test_stress_",
     "tests/unit/explore/test_node_lines.py",
+    "tests/unit/studies/designs/",
     "tests/unit/studies/stress/",
 )
 """The beginnings of the paths of these files."""

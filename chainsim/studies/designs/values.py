@@ -81,9 +81,8 @@ class CityHalt(msgspec.Struct, frozen=True):
     """A city without whose validators the ledger stops."""
 
     city: str
-    halt_us: int | None
-    """How long it stopped in a run. None if no run fits the scenario; the validators then have no
-    standby sites, so the ledger stops until the city is back."""
+    halt_us: int
+    """How long it stopped in a run. With standby sites, that may be less than the outage."""
     command: str
 
 
@@ -113,6 +112,8 @@ class Finality(msgspec.Struct, frozen=True, tag="finality"):
     """The median time until a transaction is final."""
 
     median_us: int
+    at_least: bool = False
+    """Whether that is only a lower bound, because requests still waited at the end."""
 
 
 class Loss(msgspec.Struct, frozen=True, tag="loss"):
@@ -144,7 +145,8 @@ class Cell[F: Finding](msgspec.Struct, frozen=True):
 
     value: F
     command: str
-    """The command line that repeats the answer; empty for attacks without private members."""
+    """The command line that repeats the answer. It is empty for attacks without private members,
+    and for a design that has no file."""
     is_best: bool = False
     """Whether no other design's answer is over 5 % better. In a tie, all cells are best."""
 
@@ -180,18 +182,19 @@ class Reason(StrEnum):
     """Why a question can't be answered for all designs alike."""
 
     NO_STATE = "no-state"
-    """No seat has a role of the state."""
+    """A design states no roles, or no design gives the state a seat."""
     NO_ASSETS = "no-assets"
     NO_CITIES = "no-cities"
+    """A node has no city, or a party that sends transactions has none."""
     SHORT_DAYS = "short-days"
     """The days are shorter than 24 hours."""
-    NO_ROOM = "no-room"
-    """The scenario ends before an outage in opening hours would."""
     NO_RELIABILITY = "no-reliability"
     OTHER_RELIABILITY = "other-reliability"
     OTHER_BUSINESS = "other-business"
     NOTHING_FINAL = "nothing-final"
     """No transaction became final in the run without faults."""
+    LOWER_BOUND = "lower-bound"
+    """A design's figure is only a lower bound, so that it can't be said to beat an exact one."""
     REFUSED = "refused"
     """The command behind the question refuses a design, as it may for a user's own protocol."""
     INTERRUPTED = "interrupted"
@@ -226,6 +229,7 @@ class StandbySite(msgspec.Struct, frozen=True, kw_only=True):
     """A second site of a node, or of the client through which a party sends."""
 
     holder: str
+    """The id of the node or client, such as ``mof`` or ``mof.desk``."""
     city: str
     after_us: int
 
