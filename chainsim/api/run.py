@@ -151,7 +151,7 @@ def _run(
 def open_run(run: str | os.PathLike[str] = run_folder.LAST, *, trusted_code: str = "") -> Run:
     """Returns a stored ``Run`` without running anything. ``run`` is its folder, a prefix of its
     name in ``runs/``, or ``@last``. ``trusted_code`` is ``--exec``: the ``module:Class`` of its
-    contracts, with commas, which ``chain.verify`` and ``chain.at`` need."""
+    contracts, with commas, which ``contract``, ``chain.verify`` and ``chain.at`` need."""
     from chainsim.api.stored_contracts import load_trusted_contracts
     from chainsim.report.replay.observed import read_summary
 

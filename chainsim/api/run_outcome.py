@@ -32,6 +32,7 @@ from scenarios.schema import Scenario
 
 if TYPE_CHECKING:
     from chainsim.api.browsing import RunChain
+    from chainsim.api.contract_view import ContractView
 
 
 class Outcome(GivesHints):
@@ -135,6 +136,13 @@ class Run(Outcome):
         from chainsim.api.browsing import RunChain
 
         return RunChain(self._files, self.summary, owner=self)
+
+    def contract(self, name: str) -> ContractView:
+        """A contract's final tables and figures as attributes, with the types that its class
+        declares. A table is a dict. A stored run needs ``trusted_code``, unchanged since."""
+        from chainsim.api.contract_view import final_contract
+
+        return final_contract(self._files, name, self.summary if self.result is None else None)
 
     def _with_no_ledger_note(self, table: Table) -> Table:
         """Return ``table``, with a note on why it is empty if the run had no ledger."""

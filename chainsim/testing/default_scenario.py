@@ -11,6 +11,12 @@ from typing import Final, SupportsIndex
 from chainsim.api.loading import Source, adapt_for_full_runs, load
 from chainsim.api.values import Settings, importable_name, settings_as_overrides
 from chainsim.support.user_warnings import warn_of_scenario
+from chainsim.testing.contract_market import (
+    Contracts,
+    Parties,
+    contract_overrides,
+    market_overrides,
+)
 from chainsim.testing.errors import WrongUse, as_wrong_use, explains_unknown_arguments
 from chainsim.testing.false_passes.unused_hooks import HOOKS, unused_hooks
 from chainsim.users_protocols.external import commands
@@ -71,10 +77,20 @@ def make_scenario(
     protocol: str | ProtocolFactory | None = None,
     checks: Iterable[object] = (),
     quorum: Quorum | None = None,
+    *,
+    contracts: Contracts | None = None,
+    parties: Parties | None = None,
 ) -> Scenario:
     """Load the scenario for the arguments of ``cluster()``. Raises ``WrongUse``."""
     with as_wrong_use():
-        changes = list(settings_as_overrides(settings))
+        changes: list[str] = []
+        if parties is not None:
+            if scenario is not None:
+                raise WrongUse("parties starts a new market: list them in the scenario instead")
+            changes += market_overrides(parties)
+        if contracts is not None:
+            changes += contract_overrides(contracts)
+        changes += settings_as_overrides(settings)
         if quorum is not None:
             changes += settings_as_overrides({"consensus.quorum": quorum})
         if isinstance(protocol, type):

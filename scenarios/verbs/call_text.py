@@ -1,10 +1,14 @@
 """Parses and writes the text of a contract's call, such as ``escrow.confirm(deal=7)``."""
 
 import ast
+import dataclasses
 import datetime
 import re
 from collections.abc import Mapping
 from decimal import Decimal
+from enum import Enum
+
+import msgspec
 
 from scenarios.errors import quoted
 from scenarios.verbs.spec import VerbError
@@ -28,18 +32,21 @@ def parse_call(text: str) -> tuple[str, str, dict[str, object]]:
 
 def call_text(name: str, arguments: Mapping[str, object]) -> str:
     """The text of a call of ``name``, such as "escrow.confirm", with the values of a program."""
-    stated = (f"{key}={_literal(value)!r}" for key, value in arguments.items())
+    stated = (f"{key}={literal(value)!r}" for key, value in arguments.items())
     return f"{name}({', '.join(stated)})"
 
 
-def _literal(value: object) -> object:
+def literal(value: object) -> object:
+    """A program's value in the notation of a contract's arguments and settings."""
     match value:
+        case Enum():
+            return literal(value.value)
         case list() | tuple():
-            return list(map(_literal, value))
+            return list(map(literal, value))
         case set() | frozenset():
-            return sorted(map(_literal, value), key=repr)
+            return sorted(map(literal, value), key=repr)
         case dict():
-            return {_literal(key): _literal(item) for key, item in value.items()}
+            return {literal(key): literal(item) for key, item in value.items()}
         case datetime.timedelta():
             return f"{value // datetime.timedelta(microseconds=1)}us"
         case None | int() | float() | str():
@@ -47,6 +54,11 @@ def _literal(value: object) -> object:
         case object(amount=Decimal() as amount, asset=str(asset)):  # a contract's ``Money``
             # Beside a series, a number without a decimal point would count minor units.
             return f"{amount:.1f} {asset}" if amount == int(amount) else f"{amount:f} {asset}"
+        case msgspec.Struct():  # such as a ``Hold`` that an earlier call has returned
+            return literal(msgspec.structs.asdict(value))
+    if dataclasses.is_dataclass(value):
+        names = (field.name for field in dataclasses.fields(value))
+        return {name: literal(getattr(value, name)) for name in names}
     return str(value)
 
 

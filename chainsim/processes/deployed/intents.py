@@ -83,6 +83,9 @@ class Result(msgspec.Struct, GivesHints, kw_only=True, omit_defaults=True):
     """The transaction's fields, with the ledger's names and units: amounts are in minor units."""
     first: Result | None = None
     """The earlier transaction and its result, if that one already used the same reference."""
+    value: Any = None
+    """Only in the test kit: what a contract's call returned, with the type that its method
+    declares. If none fits, it is plain JSON data."""
 
     @property
     def is_open(self) -> bool:

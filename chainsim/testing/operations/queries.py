@@ -31,6 +31,7 @@ from consensus.misbehaviour import Misbehaviour
 from consensus.types import quorum_size
 from nodes.block import Block
 from nodes.durable import Found
+from nodes.ledger.context import TxContext
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store import kinds
 from nodes.ledger.values.codes import E_NONCE
@@ -41,6 +42,7 @@ from scenarios.plan.attackers import client_parties
 from scenarios.plan.node_names import NodeNames
 
 if TYPE_CHECKING:
+    from chainsim.api.contract_view import ContractView
     from chainsim.chain.browse.programme import Programme
 
 Status = tuple[int, bool, int, int]
@@ -260,17 +262,8 @@ class Readings(GivesHints):
         from scenarios.plan.context import stated_prices
 
         simulation = self._simulation
-        ledger, later = self._latest_ledger(node)
-        if later:  # they are executed on a copy, because reading must not change the run
-            verifier, running = simulation.keys.scheme.verifier(), ledger
-            ledger = Ledger(simulation.genesis, None, verifier, simulation.context.protocol)
-            ledger.install(running.height, 0, *running.trees)
-            for block in later:
-                # The second argument should be the parent's time. The block's own time is never
-                # earlier, and gives the same result.
-                ledger.execute_block(block.header.height, block.header.time_us, block.batch)
-        nodes = sorted(simulation.context.honest) if node is None else [self._id(node)]
-        chain = max(map(self._stepper.history.ancestry, nodes), key=len)
+        ledger = self._with_blocks(*self._latest_ledger(node))
+        chain = max(map(self._stepper.history.ancestry, self._nodes_to_read(node)), key=len)
         state, now_us = LedgerState.of(ledger), simulation.world.now_us
         with database_in_memory(chain[: state.height]) as database:
             days = Days(database, state.genesis, clock_of(simulation.scenario))
@@ -285,13 +278,53 @@ class Readings(GivesHints):
         programme.draw_with(lambda _, limit: programme_screen(programme, limit))
         return programme
 
-    def _latest_ledger(self, node: str | None) -> tuple[Ledger, list[Block]]:
-        """Return the ledger of ``node``, or else the most advanced honest one. Also return the
-        later blocks that this ledger lacks because the validator that executed them is down."""
+    def contract(self, name: str, *, node: str | None = None) -> ContractView:
+        """A contract's tables and figures as attributes, with the types that its class declares.
+        A table is a dict. Each access reads the ledger again, at the same node as ``balance``."""
+        from chainsim.api.contract_view import ContractView, program_named
+
+        with as_wrong_use():
+            program = program_named(self._simulation.genesis, name)
+        return ContractView(program, partial(self._latest_state, node))
+
+    def _latest_state(self, node: str | None) -> TxContext:
+        """A context that reads the ledger of ``_latest_ledger``, at its last block's time."""
+        ledger, later = self._latest_ledger(node)
+        time_us = 0
+        if later:
+            time_us = later[-1].header.time_us
+        elif validator := self._validator(self._furthest(self._nodes_to_read(node))):
+            time_us = validator.chain.tip_time_us
+        return self._with_blocks(ledger, later).reader(time_us)
+
+    def _with_blocks(self, ledger: Ledger, later: list[Block]) -> Ledger:
+        """The ledger after further blocks. A copy executes them, so the run doesn't change."""
+        if not later:
+            return ledger
+        simulation = self._simulation
+        verifier = simulation.keys.scheme.verifier()
+        copy = Ledger(simulation.genesis, None, verifier, simulation.context.protocol)
+        copy.install(ledger.height, 0, *ledger.trees)
+        for block in later:
+            # The second argument should be the parent's time. The block's own time is never
+            # earlier, and gives the same result.
+            copy.execute_block(block.header.height, block.header.time_us, block.batch)
+        return copy
+
+    def _nodes_to_read(self, node: str | None) -> list[str]:
         nodes = sorted(self._simulation.context.honest) if node is None else [self._id(node)]
         if not nodes:
             raise WrongUse("no validator is honest: choose a ledger with node=")
-        longest = max(nodes, key=lambda id_: self._ledger(id_).height)
+        return nodes
+
+    def _furthest(self, nodes: list[str]) -> str:
+        return max(nodes, key=lambda id_: self._ledger(id_).height)
+
+    def _latest_ledger(self, node: str | None) -> tuple[Ledger, list[Block]]:
+        """Return the ledger of ``node``, or else the most advanced honest one. Also return the
+        later blocks that this ledger lacks because the validator that executed them is down."""
+        nodes = self._nodes_to_read(node)
+        longest = self._furthest(nodes)
         ledger = self._ledger(longest)
         self._stepper.ledgers_read.add(longest)
         later = max((self._stepper.history.ancestry(id_, ledger.height) for id_ in nodes), key=len)

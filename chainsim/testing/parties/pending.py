@@ -17,10 +17,10 @@ from chainsim.results.history.request_log import Ticket
 from chainsim.support.text.hints import GivesHints
 from chainsim.testing.false_passes.refusals import UnreadRefusals
 from chainsim.testing.parties.results import (
+    completed,
     intent_of,
     transaction_result,
     verb_result,
-    with_readable_detail,
 )
 from chainsim.testing.stepping.stepper import Stepper
 from chainsim.trace import records
@@ -109,7 +109,7 @@ class PendingTransaction(Pending):
         unanswered = Result(number=row.number or None, detail=row.reason)
         result = transaction_result(self._stepper, self._intent, self._reply() or unanswered)
         sent = Submission(0, party_of(row.client), result.type, self._intent.operation)
-        return with_readable_detail(self._stepper, result, sent)
+        return completed(self._stepper, result, sent)
 
     def _reply(self) -> records.Final | None:
         """The trace's record of the reply that the client accepted; None if there is none yet."""

@@ -66,14 +66,28 @@ def _result_from_block(intent: Intent, receipt: Receipt | None) -> Result:
     return outcomes.final_result(intent, receipt.number, reply)
 
 
-def with_readable_detail(stepper: Stepper, result: Result, sent: Submission) -> Result:
-    """If the ledger refused the transaction ``sent``, rewords its reason for people: with formatted
-    amounts, and the scenario's parties and roles. Returns any other result unchanged."""
-    if result.ok or not result.code or not result.detail:
+def completed(stepper: Stepper, result: Result, sent: Submission) -> Result:
+    """Adds the value of a contract's call to the result of the transaction ``sent``. If the ledger
+    refused that, rewords its reason for people: with formatted amounts, and the scenario's parties
+    and roles."""
+    if result.ok:
+        return _with_value(stepper, result, sent.party)
+    if not result.code or not result.detail:
         return result
     sent_by_test = (step for verb in stepper.recording.sent for step in verb.submissions)
     refusals = Refusals(stepper.simulation.scenario, (*stepper.simulation.plan, *sent_by_test))
     return replace(result, detail=refusals.readable(result.detail, sent))
+
+
+def _with_value(stepper: Stepper, result: Result, party: str) -> Result:
+    """A reply lacks the value that a contract returned, so this takes it from the receipt."""
+    json = stepper.history.returned.get((party, result.number, result.height))
+    if json is None:
+        return result
+    from chainsim.api.contract_view import program_named
+
+    program = program_named(stepper.simulation.genesis, result.body["contract"])
+    return replace(result, value=program.returned_value(result.body["method"], json))
 
 
 def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
@@ -123,4 +137,4 @@ def _deciding_step_result(
     if result.ok and not outcome.ok:
         detail = shortfall(outcome, run.verb, units) or "nothing was delivered"
         return replace(result, code=outcome.code or None, detail=detail)
-    return with_readable_detail(stepper, result, step.plan)
+    return completed(stepper, result, step.plan)

@@ -27,7 +27,7 @@ from chainsim.testing.parties.pending import (
     PendingVerb,
     Unsent,
 )
-from chainsim.testing.parties.results import verb_result, with_readable_detail
+from chainsim.testing.parties.results import completed, verb_result
 from chainsim.testing.stepping.stepper import Stepper
 from nodes.ledger.store.kinds import PARTY, PAYMENT, SERIES
 from nodes.ledger.transactions import TRANSFERS, Transaction, decode, operation_type_name
@@ -262,7 +262,7 @@ class PartySession:
         # Add the transaction's type and fields to the result, and reword a refusal for the reader.
         if transaction := history.transaction(self.party, receipt.number):
             sent = Submission(0, self.party, transaction.type, transaction.encode())
-            result = with_readable_detail(self._stepper, outcomes.named(result, transaction), sent)
+            result = completed(self._stepper, outcomes.named(result, transaction), sent)
         # The request may have put a payment into the ledger's queue, to be settled later. If so,
         # also report that payment's present status.
         payment_id = history.payments.get((self.party, receipt.number), "")

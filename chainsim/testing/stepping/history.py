@@ -12,6 +12,7 @@ from chainsim.trace.records import Final as FinalRecord
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.transactions import Transaction, decode
+from nodes.ledger.values.contract_records import RESULT
 from scenarios.values.client_ids import party_of
 
 Name = tuple[bytes, str, int]
@@ -37,6 +38,9 @@ class History:
         """The results, by client and request number."""
         self.payments: Final[dict[tuple[str, int], str]] = {}
         """The ids of queued payments, by party and request number."""
+        self.returned: Final[dict[tuple[str, int | None, int | None], str]] = {}
+        """The JSON of what each call of a contract returned, by party, request number and
+        height."""
         self.heights: Final[dict[NodeId, Sequence]] = {}
         """The height of each validator's latest durable block."""
         self._chains: Final[dict[NodeId, dict[Sequence, Block]]] = {}
@@ -109,3 +113,5 @@ class History:
             self.codes.setdefault(name, receipt.code)
             if receipt.data and (payment := dict(receipt.data).get("payment")):
                 self.payments[request.sender, request.number] = payment
+            if receipt.type == "CONTRACT_CALL" and (value := dict(receipt.data).get(RESULT)):
+                self.returned[request.sender, request.number, receipt.height] = value

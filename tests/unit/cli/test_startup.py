@@ -84,8 +84,14 @@ UNWANTED_IN_CALL = {
     ),
 }
 
-BROWSING = ["chainsim.Run.chain", "chainsim.testing.Cluster.programme"]
-"""The members whose return types would load the whole browser of chains, which few calls use."""
+BROWSING = [
+    "chainsim.Run.chain",
+    "chainsim.Run.contract",
+    "chainsim.testing.Cluster.contract",
+    "chainsim.testing.Cluster.programme",
+]
+"""The members whose return types would load the browser of chains, or all that runs contracts. Few
+calls use those."""
 
 
 @pytest.fixture(autouse=True)
