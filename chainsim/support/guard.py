@@ -16,8 +16,9 @@ import sys
 import threading
 import traceback
 from bdb import BdbQuit
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from types import TracebackType
 from typing import Any, Final, TextIO
 
@@ -31,6 +32,7 @@ TIMEOUT_VARIABLE: Final = "CHAINSIM_EXEC_TIMEOUT"
 TIMEOUT_S: Final = 10.0
 MIN_IMPORT_S: Final = 3.0
 """The CPU time that an import gets even under a shorter timeout, since it may load libraries."""
+_HAS_SHARED_GUARD: Final = ContextVar("has_shared_guard", default=False)
 
 
 class EndlessHandler(BaseException):
@@ -130,21 +132,49 @@ class Guard:
         """Call a user's function. Each of its failures raises an ordinary ``Exception``, whose
         traceback ends in the user's line."""
         try:
-            with self, standard_context():
-                return function(*arguments)
-        except EndlessHandler as error:
-            error.restore_lines()
-            loop = EndlessLoop(f"one call {error}. Look for a loop")
-            raise loop.with_traceback(error.__traceback__) from error
-        except BaseException as error:
-            raise_if_stop(error)
-            if _is_ordinary(error):
-                raise
-            stand_in = _stand_in(type(error).__name__, _text_of(error))
-            raise stand_in.with_traceback(error.__traceback__) from error
+            return _with_ordinary_errors(self._call_timed, function, *arguments)
         finally:
             self.__exit__()  # again, in case a signal interrupted ``__enter__`` or ``__exit__``
             stopping.raise_if_terminated()
+
+    def _call_timed[T](self, function: Callable[..., T], *arguments: object) -> T:
+        with self:
+            return function(*arguments)
+
+
+@contextmanager
+def shared_guard(progress: Callable[[], int]) -> Iterator[None]:
+    """Let one ``Guard`` cover all calls of ``call_users_code`` in a block, since setting its timer
+    takes longer than a short call. An ``EndlessLoop`` uses the timer up, so the block must end."""
+    token = _HAS_SHARED_GUARD.set(True)
+    try:
+        with Guard(progress):
+            yield
+    finally:
+        _HAS_SHARED_GUARD.reset(token)
+
+
+def _call_guarded[T](function: Callable[..., T], *arguments: object) -> T:
+    if _HAS_SHARED_GUARD.get():
+        return _with_ordinary_errors(function, *arguments)
+    return Guard().call(function, *arguments)
+
+
+def _with_ordinary_errors[T](function: Callable[..., T], *arguments: object) -> T:
+    """Call a function in a standard decimal context, and make each failure an ``Exception``."""
+    try:
+        with standard_context():
+            return function(*arguments)
+    except EndlessHandler as error:
+        error.restore_lines()
+        loop = EndlessLoop(f"one call {error}. Look for a loop")
+        raise loop.with_traceback(error.__traceback__) from error
+    except BaseException as error:
+        raise_if_stop(error)
+        if _is_ordinary(error):
+            raise
+        stand_in = _stand_in(type(error).__name__, _text_of(error))
+        raise stand_in.with_traceback(error.__traceback__) from error
 
 
 def raise_if_stop(error: BaseException) -> None:
@@ -230,4 +260,4 @@ def _import_guarded(resolve: Callable[[str, str], Any], name: str, kind: str) ->
 
 
 # Each process that loads or builds a scenario imports this module first, even a remote worker.
-guard_users_code(_import_guarded, lambda *call: Guard().call(*call))
+guard_users_code(_import_guarded, _call_guarded)

@@ -108,6 +108,19 @@ class Ledger:
         self.last_changes = execution.changes
         return execution.outcome
 
+    def try_block(self, batch: Batch) -> Execution:
+        """Compute the result of ``batch`` as the next block, and leave the ledger as it is."""
+        return self._execution(self.height + 1, 0, batch)
+
+    def write(self, changes: Mapping[Key, object]) -> dict[Key, object]:
+        """Adopt the ``changes`` of a tried block, and return the changes that would undo them. The
+        height and the used request numbers stay. Only a ledger without roots may do this."""
+        assert not self._has_roots, "the roots would not cover these changes"
+        values: Mapping[Key, object] = self._state.values
+        before = {key: values.get(key) for key in changes}
+        self._state.adopt(changes, self._state.tree)
+        return before
+
     def _execution(self, height: int, parent_time_us: int, batch: Batch) -> Execution:
         """Compute the result of ``batch`` without changing the ledger."""
         # The time is the leader's proposal, since local clocks differ. It never goes back, or a

@@ -56,9 +56,9 @@ def _read_parts(value: Any, hint: Any, names: Names) -> object:
 
 
 def _read_dict(value: dict[Any, Any], kind: Any, inner: tuple[Any, ...], names: Names) -> object:
-    if fields := _field_types(kind):
+    if fields := field_types(kind):
         return {key: _read_parts(item, fields.get(key, Any), names) for key, item in value.items()}
-    key_type, item_type = inner if _is_subclass(kind, Mapping) and inner else (Any, Any)
+    key_type, item_type = inner if is_subclass(kind, Mapping) and inner else (Any, Any)
     return {
         _read_parts(key, key_type, names): _read_parts(item, item_type, names)
         for key, item in value.items()
@@ -67,20 +67,21 @@ def _read_dict(value: dict[Any, Any], kind: Any, inner: tuple[Any, ...], names: 
 
 def _item_types(kind: Any, inner: tuple[Any, ...], count: int) -> Collection[Any]:
     """The type of each item of a collection, of which ``count`` were written."""
-    if fields := _field_types(kind):
+    if fields := field_types(kind):
         return list(fields.values())[:count]
     if kind is tuple and inner and inner[-1] is not Ellipsis:
         return inner
-    return [inner[0] if _is_subclass(kind, Iterable) and inner else Any] * count
+    return [inner[0] if is_subclass(kind, Iterable) and inner else Any] * count
 
 
-def _field_types(kind: Any) -> dict[str, Any]:
+def field_types(kind: Any) -> dict[str, Any]:
     """The types of a record's fields; none for another type."""
     is_record = dataclasses.is_dataclass(kind) or is_typeddict(kind)
-    return get_type_hints(kind) if is_record or _is_subclass(kind, tuple | msgspec.Struct) else {}
+    return get_type_hints(kind) if is_record or is_subclass(kind, tuple | msgspec.Struct) else {}
 
 
-def _is_subclass(kind: object, base: Any) -> bool:
+def is_subclass(kind: object, base: Any) -> bool:
+    """Like ``issubclass``, but ``kind`` may be any annotation."""
     return isinstance(kind, type) and issubclass(kind, base)
 
 

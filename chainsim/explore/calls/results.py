@@ -57,7 +57,7 @@ class Played(Struct, frozen=True):
 
     failure: Failure | None
     accepted: tuple[bool, ...]
-    """Whether the ledger accepted each move that was reached. The failing one counts as accepted."""
+    """Whether the ledger accepted each move that was reached; true for the failing one."""
     numbers: tuple[tuple[int, ...], ...]
     """The numbers of the holds and debts that each of those moves made."""
 

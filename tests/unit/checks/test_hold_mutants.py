@@ -64,7 +64,7 @@ def trades_with_itself(market: Market) -> None:
 
 
 def left_of_any_contract(ctx, _contract, hold) -> int:
-    return ctx.existing(holds._key(hold)).amount
+    return ctx.existing(holds.hold_key(hold)).amount
 
 
 def all_reserved(ctx, _contract, hold) -> int:
