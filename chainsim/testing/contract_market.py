@@ -32,6 +32,9 @@ def contract_overrides(contracts: Contracts) -> Iterator[str]:
     if not isinstance(contracts, Mapping):
         raise WrongUse('contracts gives each class a name, as in contracts={"shop": Shop}')
     for name, stated in contracts.items():
+        if not isinstance(stated, type | str | Mapping):
+            example = '{"code": Shop, "fee": "1 USD"}'
+            raise WrongUse(f"contracts.{name}: expected a class, or a dict like {example}")
         table = stated if isinstance(stated, Mapping) else {"code": stated}
         for key, value in table.items():
             path = f"contracts.{name}.{key}"
@@ -64,8 +67,7 @@ def market_overrides(parties: Parties) -> tuple[str, ...]:
 
 def _balances(parties: Parties) -> Iterator[tuple[str, list[str]]]:
     """Yields each party's name and its opening amounts as text."""
-    is_collection = isinstance(parties, Iterable) and not isinstance(parties, str)
-    names = list(parties) if is_collection else []
+    names = [] if isinstance(parties, str | int) else list(parties)
     if not names or not all(isinstance(name, str) for name in names):
         raise WrongUse('expected parties=["ann", "bob"], or parties={"ann": "100 USD", "bob": []}')
     for name in names:

@@ -195,6 +195,7 @@ def test_unknown_names_get_the_known_ones():
     ("options", "remedy"),
     [
         ({"contracts": [Shop]}, "gives each class a name"),
+        ({"contracts": {"shop": (Shop, {"sign": "x"})}}, "or a dict like"),
         ({"contracts": {"shop": Size}}, "not a subclass"),
         ({"contracts": {"shop": {"code": Shop, "prize": "1 USD"}}}, "unknown setting"),
         ({"parties": "ann"}, "expected parties="),
