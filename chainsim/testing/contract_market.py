@@ -32,16 +32,21 @@ def contract_overrides(contracts: Contracts) -> Iterator[str]:
     if not isinstance(contracts, Mapping):
         raise WrongUse('contracts gives each class a name, as in contracts={"shop": Shop}')
     for name, stated in contracts.items():
-        if not isinstance(stated, type | str | Mapping):
-            example = '{"code": Shop, "fee": "1 USD"}'
-            raise WrongUse(f"contracts.{name}: expected a class, or a dict like {example}")
-        table = stated if isinstance(stated, Mapping) else {"code": stated}
-        for key, value in table.items():
+        for key, value in _contract_table(name, stated).items():
             path = f"contracts.{name}.{key}"
             if key == "code" and not isinstance(value, str):
                 yield f"{path}={to_inline_toml(importable_name(value, path))}"
             elif value is not None:  # A scenario can't state None, so the default applies.
                 yield f"{path}={to_inline_toml(plain(literal(value), path))}"
+
+
+def _contract_table(name: str, stated: object) -> Mapping[str, object]:
+    if isinstance(stated, Mapping):
+        return stated
+    if isinstance(stated, type | str):
+        return {"code": stated}
+    example = '{"code": Shop, "fee": "1 USD"}'
+    raise WrongUse(f"contracts.{name}: expected a class, or a dict like {example}")
 
 
 def market_overrides(parties: Parties) -> tuple[str, ...]:
