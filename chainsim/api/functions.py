@@ -1,4 +1,4 @@
-"""The public functions that make many runs: ``vary``, ``attack``, ``stress`` and ``sweep``.
+"""The public functions that make many runs, such as ``vary``, ``stress`` and ``sweep``.
 
 Each checks its arguments, and does the work of one command of the command line. ``Source`` is a
 scenario in any accepted form, such as a name or a path. A ``Point`` is one combination of varied
@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from datetime import timedelta
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 from chainsim.api import exploring, loading
 from chainsim.api.arguments import (
@@ -25,6 +26,7 @@ from chainsim.api.arguments import (
     whole_number,
 )
 from chainsim.api.attack import AttackJob, AttackTest
+from chainsim.api.designs import DesignComparison, designs_of, save_page
 from chainsim.api.findings import Observer
 from chainsim.api.loading import Source
 from chainsim.api.results import Sweep, Variation, VariationInterrupted
@@ -34,6 +36,8 @@ from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
 from chainsim.api.values import Settings, as_text, plain
 from chainsim.explore.sweep.executors import require_importable
 from chainsim.results.storage import run_folder
+from chainsim.studies.designs.memo.wording import Memo, slow_search_warning
+from chainsim.studies.designs.study import DesignStudy
 from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.confirmation import ScreenedRuns
 from chainsim.studies.stress.findings.notes import unchecked_runs_note
@@ -41,15 +45,16 @@ from chainsim.studies.stress.outages.ranges import is_range
 from chainsim.studies.stress.outages.variants import Variants, Varied
 from chainsim.studies.stress.runs import MAX_SEED, Runs
 from chainsim.support.exit_codes import Refused
+from chainsim.support.output_kinds import DESIGNS_PAGE, refuse_replacing
 from chainsim.support.text.hints import public_function
 from chainsim.users_protocols.external import commands
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
 from scenarios.support import shell
-from scenarios.syntax.changes import Purpose
+from scenarios.syntax.changes import Changes, Purpose
 from scenarios.syntax.overrides import Setting, setting_of
 
-__all__ = ["attack", "load", "open_run", "run", "stress", "sweep", "vary"]
+__all__ = ["attack", "designs", "load", "open_run", "run", "stress", "sweep", "vary"]
 
 
 @public_function
@@ -176,6 +181,72 @@ def attack(
         issue_loader_warnings([warning])
     job.run(jobs)
     return AttackTest(job.save(), job.folder)
+
+
+@public_function
+def designs(
+    scenarios: Source | Iterable[Source],
+    settings: Settings = (),
+    *,
+    vary: Mapping[str, Iterable[object]] | None = None,
+    protocol: str | type | Iterable[str | type] = (),
+    validators: int | Iterable[int] = (),
+    for_: str | timedelta = "2h",
+    faults: str | Iterable[str] = (),
+    group: str | Iterable[str] = (),
+    labels: Iterable[str] = (),
+    page: str | os.PathLike[str] | None = None,
+    jobs: int = 1,
+) -> DesignComparison:
+    """Compares two to four designs, like ``chainsim designs``. They are a list of ``scenarios``, or
+    come from lists of values in ``vary``, ``protocol`` and ``validators``.
+
+    The result has the ``verdict``, ``notes`` and ``page``, and for each question the ``answers`` by
+    label and the labels of the ``best``, as in ``best["fewest-to-fork"]``.
+
+    Its ``findings`` are those of ``--json``; chainsim/studies/designs/values.py declares them.
+    After Ctrl-C, the attribute ``so_far`` of the ``KeyboardInterrupt`` has the finished rows.
+    """
+    jobs, attackers = whole_number("jobs", jobs, MAX_JOBS), list(map(str, _listed(group)))
+    target = None if page is None else Path(page)
+    if target is not None:
+        refuse_replacing(target, DESIGNS_PAGE)
+    read: list[FileSummary | str] = []
+
+    def load(source: Source, changes: Changes) -> Scenario:
+        return loading.load(source, changes, to_run=True, report=read.append)
+
+    def result() -> DesignComparison:
+        memo = Memo(study.comparison(), has_group=bool(attackers))
+        return DesignComparison(memo, save_page(memo, target))
+
+    compared = designs_of(
+        _listed(scenarios),
+        load,
+        changes_of(settings, None, None),
+        protocols=[as_text(name, "protocol") for name in _listed(protocol)],
+        sizes=[whole_number("validators", size, MAX_VALIDATORS) for size in _listed(validators)],
+        varied=_read_choices(vary or {})[0],
+        labels=list(map(str, _listed(labels))),
+    )
+    outages = changes_of((), None, None, faults).faults
+    with commands.temporary_permissions():
+        length_us = duration_us("for_", for_)
+        study = DesignStudy(compared, length_us=length_us, faults=outages, group=attackers)
+        issue_loader_warnings(read)
+        try:
+            study.run(jobs, on_slow=lambda slow: issue_loader_warnings([slow_search_warning(slow)]))
+        except (KeyboardInterrupt, BrokenExecutor) as stop:
+            vars(stop)["so_far"] = result()
+            raise
+    return result()
+
+
+def _listed(given: object) -> list[Any]:
+    """An argument that is one value or several, as a list. A dict is one scenario."""
+    if isinstance(given, Iterable) and not isinstance(given, str | Mapping):
+        return list(given)
+    return [given]
 
 
 @public_function

@@ -35,6 +35,7 @@ USUAL_WORDS: Final = {
     "export {@last --format csv}": "dump",
     "attack {programme role:exchange}": "cheat, collude",
     "stress {sovereign-week}": "stress-test, outages",
+    "designs {sovereign-week week-standby}": "choose, alternatives, versus",
     "seats {programme}": "validators, quorum",
     "explore {explore-protocol}": "fuzz, chaos, sweep, search, test",
     "shrink {@last}": "minimise, minimize, reduce",

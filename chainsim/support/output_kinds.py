@@ -98,6 +98,10 @@ STRESS_PAGE: Final = OutputKind(
     "page of a stress test",
     matching(_PAGE_HEAD + rb'[Ss]tress test of [^\n]*</title>\s*<link rel="icon"'),
 )
+DESIGNS_PAGE: Final = OutputKind(
+    "comparison of designs",
+    matching(_PAGE_HEAD + rb'<meta name="application-name" content="chainsim designs">'),
+)
 PERFETTO: Final = OutputKind(
     "Perfetto trace", matching(rb'\{"displayTimeUnit":"ms","otherData":\{"scenario":')
 )

@@ -15,6 +15,7 @@ FUNCTIONS = (
     "stress",
     "attack",
     "sweep",
+    "designs",
     "seats",
     "costs",
     "capacity",

@@ -36,7 +36,13 @@ every_page = pytest.mark.parametrize("page", PAGES, ids=IDS)
 UPDATE = "make golden-update regenerates the page; then review the diff"
 
 LONG_COMMANDS = sized(
-    ("--vary consensus.", "--rate 500,3000", "--set consensus.leaders=", "stress sovereign-week"),
+    (
+        "--vary consensus.",
+        "--rate 500,3000",
+        "--set consensus.leaders=",
+        "stress sovereign-week",
+        "designs sovereign-week",
+    ),
     (),
 )
 LONG_TABLES = sized(("protocols",), ())

@@ -46,6 +46,7 @@ TOURS = {
     ],
     "search": [
         ("attack sandbox role:exchange --jobs 2", 0, "halt"),
+        ("designs sovereign-week week-standby --jobs 2", 0, "is best at"),
         ("stress sovereign-week --targets bank-a --every 8h --jobs 1", 0, "stress.html"),
         (f"explore explore-protocol --set {PAXOS} --seeds 2 --jobs 2", 3, "agreement"),
         (f'exhaust "{ROOT}/docs/examples/equivocator.toml" --set faults=[]', 0, "states"),

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -12,6 +14,8 @@ from chainsim.cli.study_run.report import require_report_extra
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_kinds import COMPARISON, write_output
+from scenarios.support import shell
+from scenarios.support.data_files import shipped
 
 if TYPE_CHECKING:
     from chainsim.report.comparison.differences import Comparison
@@ -42,10 +46,12 @@ def command(
     Each RUN is a path, a unique prefix of a name in runs/, @prev, or @last (the default). A single
     run is compared with the one before it. If @last is given, prefixes don't match that run.
     Nothing is executed. Traces of the same scenario are compared up to the first milestone that
-    differs. Exits with 0 if the runs are equal, otherwise with 1.
+    differs. Exits with 0 if the runs are equal, otherwise with 1. To compare scenarios, use the
+    command designs.
     """
     if len(runs) < 2:
-        later = run_folder.find(runs[0] if runs else run_folder.LAST)
+        with _pointing_to_designs(runs):
+            later = run_folder.find(runs[0] if runs else run_folder.LAST)
         runs = tuple(map(run_folder.as_path_argument, (run_folder.run_before(later), later)))
     if labels and len(labels) != len(runs):
         raise Refused(f"got {len(labels)} labels for {len(runs)} runs: give one --label per run")
@@ -60,7 +66,8 @@ def command(
     from chainsim.report.comparison.differences import compare
 
     last = [run_folder.find(run) for run in runs if run_folder.means_last_run(run)]
-    folders = [run_folder.find(run, taken=last) for run in runs]
+    with _pointing_to_designs(runs):
+        folders = [run_folder.find(run, taken=last) for run in runs]
     compared = compare(folders, labels)
     if len(set(folders)) < len(folders):
         output.note(f"The same run is given more than once: {', '.join(map(str, folders))}")
@@ -74,6 +81,24 @@ def command(
     if target is not None and not as_json:
         output.write(f"{target}\n")
     return ExitCode.OK if compared.equal else ExitCode.EXPECTATION
+
+
+@contextmanager
+def _pointing_to_designs(arguments: tuple[str, ...]) -> Iterator[None]:
+    """Context for finding runs, which names the command ``designs`` if the user may have meant it.
+    A scenario's name is also a prefix of its runs' names, so it is no error in itself."""
+    scenarios = [word for word in arguments if word in shipped() or Path(word).suffix == ".toml"]
+    are_designs = len(set(scenarios)) == len(arguments) > 1
+    words = scenarios if are_designs else [*scenarios[:1], "OTHER"]
+    pointer = f"To compare scenarios, use: {output.invocation()} designs {shell.join(words)}"
+    try:
+        yield
+    except run_folder.RunNotFound as error:
+        if not scenarios:
+            raise
+        raise Refused(f"{str(error).removesuffix('.')}. {pointer}") from None
+    if are_designs:
+        output.note(f"This compares recorded runs. {pointer}")
 
 
 def _write_html_page(compared: Comparison, folders: list[Path], target: Path) -> None:

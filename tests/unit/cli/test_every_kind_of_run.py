@@ -60,6 +60,7 @@ LINES = {
     "seats": "seats FILE CODE",
     "attack": "attack FILE ALL --jobs 1",
     "stress": "stress FILE --jobs 1",
+    "designs": "designs FILE FILE --jobs 1",
 }
 """The command line of each row. EXEC permits the command of a protocol behind the pipe,
 and CODE the run's own classes."""
@@ -112,6 +113,7 @@ CALLS = {
     ),
     "attack()": lambda run, _command: api.attack(file(run), validators(run)).exit_code,
     "stress()": lambda run, _command: api.stress(file(run)).exit_code,
+    "designs()": lambda run, _command: api.designs([file(run)] * 2) and 0,
 }
 
 
@@ -154,6 +156,7 @@ validate    0      0      0      0      0       0      0      0      0      0
 seats       0      0      0      0      0       0      0      0      0      0
 attack      0      assets says   0      0       own    own    own    own    assets
 stress      days   assets days   days   days    alone  alone  alone  alone  assets
+designs     0      0      0      0      0       0      0      error  0      0
 open_run()  0      3      3      130    older   3      3      70     0      3
 load()      0      0      0      0      0       0      0      0      0      0
 run()       0      3      3      0      0       3      3      error  0      3
@@ -165,6 +168,7 @@ seats()     0      0      0      0      0       0      0      0      0      0
 costs()     0      0      says   0      0       0      0      error  0      0
 attack()    1      assets 1      1      1       own    own    own    own    assets
 stress()    days   assets days   days   days    alone  alone  alone  alone  assets
+designs()   0      0      0      0      0       0      0      error  0      0
 """
 """Each cell is the exit code of work that was done, or a key of ``REASONS``."""
 
@@ -238,7 +242,8 @@ def test_a_command_or_function_works_on_a_run_or_refuses_for_a_true_reason(
 ) -> None:
     folder = Path(shutil.copytree(folders[kind], "copy")).absolute()
     command = COMMAND if kind == "piped" else None
-    if command and row in ("deploy", "stress", "stress()", "cluster()"):  # these don't name it
+    unnamed = ("deploy", "stress", "stress()", "designs", "designs()", "cluster()")
+    if command and row in unnamed:  # these don't name the command
         commands.allow(command)
     if row in CALLS:
         code, message = call(row, folder, command)

@@ -47,13 +47,14 @@ NAMING = {
 """Kind of code -> the line with which a scenario names the trap as that kind."""
 RUN_A_FOLDER = {"replay", "shrink", "when", "node", "run"}
 """``run`` takes a folder to mean all the scenario files in it."""
-RUN_A_FILE = {"stress", "attack", "explore", "exhaust", "calibrate"}
+RUN_A_FILE = {"stress", "attack", "designs", "explore", "exhaust", "calibrate"}
 FURTHER = {
     "show": ["--toml", "--at 1", "desk"],
     "report": ["--format perfetto"],
     "export": ["--format csv", "--format genesis"],
     "compare": ["stored"],
     "attack": ["v0"],
+    "designs": ["./stored"],
     "submit": ["--balance alice/cash"],
 }
 """Command -> further arguments, with each of which it is also tried."""

@@ -465,8 +465,13 @@ def urgent(summary: Settlements) -> Iterator[str]:
 def exchange_rate_phrase(per_usd_e4: Mapping[str, int]) -> str:
     """Returns a phrase on the exchange rates at which currencies were added, or else "".
     ``per_usd_e4`` has each currency's units per US dollar, times 10,000."""
+    return f"currencies are added at {usd_rates(per_usd_e4)}" if per_usd_e4 else ""
+
+
+def usd_rates(per_usd_e4: Mapping[str, int]) -> str:
+    """Formats the rates of ``exchange_rate_phrase`` alone: ``1 USD = 157.1 PKR``."""
     rates = (f"{Decimal(e4).scaleb(-4).normalize():,f} {code}" for code, e4 in per_usd_e4.items())
-    return f"currencies are added at 1 USD = {' = '.join(rates)}" if per_usd_e4 else ""
+    return f"1 USD = {' = '.join(rates)}"
 
 
 def waits(held: HoldUp) -> str:
