@@ -104,6 +104,6 @@ def _holds_in(key: Key, entry: object) -> set[Name]:
         if tuple(fields) == Hold.__struct_fields__ and isinstance(fields["number"], int):
             names.add((key[1], fields["number"]))
 
-    if isinstance(entry, str):
+    if isinstance(entry, str) and '"number"' in entry:  # Most rows need not be parsed.
         json.loads(row_json(entry), object_hook=note)  # The hook sees each object in the row.
     return names

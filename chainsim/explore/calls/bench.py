@@ -127,11 +127,13 @@ class Bench:
 
     def wait_until(self, time_us: int) -> None:
         """Let time pass, and execute the routine. Raises ``Failed``."""
+        if time_us <= self.time_us:
+            return
         first = bisect_right(self.routine_us, self.time_us)
         for step in self.routine[first : bisect_right(self.routine_us, time_us)]:
             self.time_us = step.at_us
             self._execute(self._chain.request(step.party, 1, step.operation, step.cosigners))
-        self.time_us = max(self.time_us, time_us)
+        self.time_us = time_us
 
     def execute(self, action: Action) -> Receipt:
         """Execute an action at the present time. Raises ``Failed``."""

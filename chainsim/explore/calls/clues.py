@@ -100,11 +100,13 @@ def constants_of(program: ContractProgram) -> Iterator[object]:
         if base in Contract.__mro__:
             continue
         for name, member in vars(base).items():
+            if name.startswith("__") or name in program.settings:
+                continue
             if isinstance(member, property):
                 member = member.fget  # noqa: PLW2901
             if isinstance(member, FunctionType):
                 yield from _constants_in(member.__code__, member.__globals__)
-            elif not (name.startswith("__") or name in program.settings):
+            else:
                 yield member
 
 

@@ -11,7 +11,7 @@ import msgspec
 
 from chainsim.explore.calls.moves import Call
 from chainsim.explore.calls.results import MethodCounts
-from chainsim.explore.calls.values import Values, drawing_of
+from chainsim.explore.calls.values import Values, drawing_of, has_neighbours
 from nodes.ledger.contracts.program import ContractProgram, arguments_type
 from nodes.ledger.values.codes import E_CONTRACT, OK
 from nodes.ledger.values.receipts import Receipt
@@ -31,6 +31,7 @@ class Method:
         fields = msgspec.structs.fields(arguments_type(program.kind, name))
         self._drawings: Final = {field.name: drawing_of(field.type) for field in fields}
         self._optional: Final = {field.name for field in fields if not field.required}
+        self._varied_freely: Final = {field.name for field in fields if has_neighbours(field.type)}
         self._examples: Final = [
             call for call in examples if (call.contract, call.method) == (program.id, name)
         ]
@@ -40,7 +41,7 @@ class Method:
         """A call by ``sender``, or else by any party."""
         if self._examples and values.chance(15):
             return self.vary(values.stream.pick(self._examples), values, sender)
-        if self._accepted and values.chance(35):
+        if self._accepted and values.chance(25):
             return self.vary(values.stream.pick(self._accepted), values, sender)
         values.sender = sender or values.new_sender()
         arguments = {}
@@ -58,7 +59,7 @@ class Method:
         arguments = dict(call.arguments)
         if changed < len(names):
             name = names[changed]
-            if name in arguments and values.chance(40):
+            if name in arguments and name in self._varied_freely and values.chance(50):
                 arguments[name] = values.near(arguments[name])
             else:
                 arguments[name] = self._drawings[name](values)
@@ -74,12 +75,20 @@ class Method:
     def learn(self, call: Call, receipt: Receipt, stream: Stream) -> None:
         """Count the result of a call, and remember an accepted one."""
         if receipt.code != OK:
-            self.counts.refusals[
-                receipt.detail if receipt.code == E_CONTRACT else receipt.code
-            ] += 1
+            self.counts.refusals[_reason_of(receipt)] += 1
             return
         self.counts.accepted_by[call.by] += 1
         if len(self._accepted) < MAX_REMEMBERED:
             self._accepted.append(call)
         else:
             self._accepted[stream.below(MAX_REMEMBERED)] = call
+
+    def is_near_miss(self, receipt: Receipt) -> bool:
+        """Whether a call was refused for an unusual reason. Most calls fail at the first condition,
+        so this one has probably met some, and a small change may meet the rest."""
+        refusals = self.counts.refusals
+        return receipt.code != OK and 2 * refusals[_reason_of(receipt)] < self.counts.refused
+
+
+def _reason_of(refusal: Receipt) -> str:
+    return refusal.detail if refusal.code == E_CONTRACT else refusal.code

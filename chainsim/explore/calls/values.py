@@ -53,6 +53,8 @@ class Values:
         self.actors = [id_ for id_ in scene.actors if id_ != absent]
         self.senders = [id_ for id_ in scene.senders if id_ != absent]
         self._usual_senders: Final = [id_ for id_ in self.senders if id_ in scene.actors]
+        # Some calls are for the parties in a row, and others for everybody else.
+        self._insider_odds: Final = stream.pick((10, 50, 85))
         self.focus = NO_ROW
         self.sender = ""
         """The sender of the call whose arguments are being drawn."""
@@ -66,12 +68,16 @@ class Values:
         rows = self.scene.bench.rows
         if not rows:
             return NO_ROW
-        age = self.stream.below(min(len(rows), RECENT_ROWS))
+        age = 0 if self.chance(40) else self.stream.below(min(len(rows), RECENT_ROWS))
         return self.scene.row(*next(islice(reversed(rows.items()), age, None)))
 
     def new_sender(self) -> str:
         named = self.focus.all[PartyId]
-        if named and self.chance(60) and (party := self.stream.pick(named)) in self.senders:
+        if (
+            named
+            and self.chance(self._insider_odds)
+            and (party := self.stream.pick(named)) in self.senders
+        ):
             return str(party)
         is_usual = self._usual_senders and self.chance(90)
         return self.stream.pick(self._usual_senders if is_usual else self.senders)
@@ -85,11 +91,11 @@ class Values:
     def clue(self, kind: object) -> Any:
         """A value of a type from the focus, another row, a result or the code; perhaps None."""
         pick = self.stream.pick
-        if (values := self.results[kind]) and self.chance(20):
+        if (values := self.results[kind]) and self.chance(25):
             return values[-1] if self.chance(70) else pick(values)
-        if (values := self.focus.key[kind]) and self.chance(55):
+        if (values := self.focus.key[kind]) and self.chance(70):
             return pick(values)
-        if (values := self.focus.all[kind]) and self.chance(45):
+        if (values := self.focus.all[kind]) and self.chance(55):
             return pick(values)
         if self.chance(15) and (values := self.any_row().all[kind]):
             return pick(values)
@@ -227,6 +233,14 @@ def drawing_of(hint: Any, nesting: int = 0) -> Drawing:
         [item] = items or (Values.text,)
         return lambda values: [item(values) for _ in _some(values)]
     return Values.text
+
+
+def has_neighbours(hint: Any) -> bool:
+    """Whether ``Values.near`` keeps a value within an annotation, unlike one of a few choices."""
+    hint = type_behind(hint)
+    if get_origin(hint) is Union:
+        return all(map(has_neighbours, get_args(hint)))
+    return not (get_origin(hint) is Literal or is_subclass(hint, Enum))
 
 
 def _some(values: Values) -> range:

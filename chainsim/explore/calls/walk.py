@@ -30,8 +30,10 @@ from scenarios.support.rng import Stream
 
 LENGTHS: Final = (15, 30, 60, 100)
 """The numbers of moves that a sequence may try."""
-RARELY_ACCEPTED: Final = 20
-"""A method is tried twice as often until it has accepted this many calls."""
+RARELY_ACCEPTED: Final = 10
+"""A method that refuses this many calls for each that it accepts is tried twice as often."""
+MAX_STRANGERS_CALLS: Final = 3
+"""After this many accepted calls without a gain, a stranger begins again, free of their cost."""
 
 
 class Walk:
@@ -57,15 +59,18 @@ class Walk:
         self._methods: Final = methods
         self._stream: Final = stream
         self._moves: Final[list[Move]] = []
+        self._near_miss: Call | None = None
+        """A refused call that the next move varies, with the same focus."""
         self._last_us = scene.bench.start.time_us
         """The time of the last accepted move."""
 
         self._length: Final = stream.pick(LENGTHS)
         self._weighted_methods: Final[list[Method]] = []
         for method in methods.values():
-            boost = 2 if method.counts.accepted < RARELY_ACCEPTED else 1
+            counts = method.counts
+            boost = 2 if counts.refused > RARELY_ACCEPTED * counts.accepted else 1
             self._weighted_methods += [method] * stream.pick((1, 4, 4, 12)) * boost
-        self._jump_odds: Final = stream.pick((2, 10, 25))
+        self._jump_odds: Final = stream.pick((0, 3, 10, 25))
         self._order_odds: Final = stream.pick((0, 0, 4, 12))
         self._fixing_odds: Final = stream.pick((0, 0, 2, 8))
         self._transfer_odds: Final = stream.pick((0, 10, 30) if methods else (70,))
@@ -78,6 +83,8 @@ class Walk:
         self._stranger_enters: Final = stream.below(self._length * 2 // 3)
         self._takings: Takings | None = None
         self._moves_of_others = 0
+        self._entrance = self._bench.mark(), self._last_us
+        """The state in which the stranger entered, and the time of the move before."""
         self._values: Final = Values(scene, stream, self._stranger)
 
     def run(self, max_calls: int) -> None:
@@ -102,11 +109,13 @@ class Walk:
         if not named[PartyId]:
             self._takings = Takings(self._scene, party)
             self._moves_of_others = len(self._moves)
+            self._entrance = self._bench.mark(), self._last_us
             self._values.actors.append(party)
 
     def _try_move(self) -> None:
         bench, values = self._bench, self._values
-        values.focus = values.any_row()
+        if self._near_miss is None:
+            values.focus = values.any_row()
         mark, at_us, action = bench.mark(), self._draw_time(), None
         try:
             bench.wait_until(at_us)
@@ -119,7 +128,10 @@ class Walk:
             self.finds.append(RawFind(bench.start, (*self._moves, move), failed.failure))
             return
         if isinstance(action, Call):
-            self._methods[action.contract, action.method].learn(action, receipt, self._stream)
+            method = self._methods[action.contract, action.method]
+            method.learn(action, receipt, self._stream)
+            if method.is_near_miss(receipt) and values.chance(65):
+                self._near_miss = action
         if receipt.code == OK:
             self._moves.append(self._move(action, at_us))
             self._last_us = at_us
@@ -144,15 +156,18 @@ class Walk:
         if not self._methods:
             self.calls += 1
             return self._draw_other() or Freeze(self._values.party())
-        if self._takings is None and (other := self._draw_other()):
+        earlier, self._near_miss = self._near_miss, None
+        if not (earlier or self._takings) and (other := self._draw_other()):
             return other
         self.calls += 1
         values = self._values
         sender = self._stranger if self._takings else None
-        if self._moves and values.chance(12):  # A second payment needs the same call again.
+        if earlier is None and self._moves and values.chance(22):
+            # A second payment needs the same call again, and a higher bid a similar one.
             recent = self._stream.pick(self._moves[-3:]).action
-            if isinstance(recent, Call) and sender in (None, recent.by):
-                return recent
+            earlier = recent if isinstance(recent, Call) else None
+        if earlier:
+            return self._methods[earlier.contract, earlier.method].vary(earlier, values, sender)
         return self._stream.pick(self._weighted_methods).draw(values, sender)
 
     def _draw_other(self) -> Action | None:
@@ -171,12 +186,21 @@ class Walk:
         if receipt.data and receipt.data[-1][0] == RESULT:
             result = json.loads(receipt.data[-1][1], object_hook=_as_money)
             self._values.results.add(result, self._scene.parties)
-        if self._stranger and self._takings and self.gain is None:
+        if self._stranger and self._takings:
             self._takings.add(receipt)
-            if amounts := self._takings.gained():
-                before = tuple(self._moves[: self._moves_of_others])
-                calls = tuple(self._moves[self._moves_of_others :])
-                self.gain = Gain(self._stranger, amounts, self._bench.start, before, calls)
+            self._look_for_gain(self._stranger, self._takings)
+
+    def _look_for_gain(self, stranger: str, takings: Takings) -> None:
+        calls = tuple(self._moves[self._moves_of_others :])
+        amounts = takings.gained()
+        if amounts and self.gain is None:
+            before = tuple(self._moves[: self._moves_of_others])
+            self.gain = Gain(stranger, amounts, self._bench.start, before, calls)
+        if len(calls) >= MAX_STRANGERS_CALLS:
+            mark, self._last_us = self._entrance
+            self._bench.rewind(mark)
+            del self._moves[self._moves_of_others :]
+            self._takings = Takings(self._scene, stranger)
 
 
 def _as_money(fields: dict[str, object]) -> object:
