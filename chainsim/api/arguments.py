@@ -100,10 +100,10 @@ def issue_loader_warnings(read: Iterable[FileSummary | str]) -> None:
             warn_of_scenario(text)
 
 
-def whole_number(name: str, value: object, maximum: int) -> int:
-    """The argument ``name`` as a number from 1 to ``maximum``. Raises ``Refused``."""
-    if not isinstance(value, Integral) or not 1 <= int(value) <= maximum:
-        raise Refused(f"{name}: expected a whole number from 1 to {maximum}, got {value!r}")
+def whole_number(name: str, value: object, maximum: int, *, minimum: int = 1) -> int:
+    """The argument ``name`` as a number from ``minimum`` to ``maximum``. Raises ``Refused``."""
+    if not isinstance(value, Integral) or not minimum <= int(value) <= maximum:
+        raise Refused(f"{name}: expected a whole number from {minimum} to {maximum}, got {value!r}")
     return int(value)
 
 

@@ -2,7 +2,8 @@
 
 A *sweep* runs one base scenario under random faults, once for each seed, and groups similar
 failures. The first run of each group is saved, and *shrunk* to a smaller scenario that still fails.
-A *journal* records finished seeds, so that a sweep can be resumed.
+A *journal* records finished seeds, so that a sweep can be resumed. If the scenario has contracts, a
+search of their calls comes first (``chainsim.api.call_search``).
 
 The ``Plan`` holds the user's options. With ``--vary``, there is one sweep for each *row* (one
 combination of the varied settings), and a ``Job`` describes that sweep. A job with a ``goal`` is
@@ -13,6 +14,7 @@ from collections import deque
 from collections.abc import Sequence
 from concurrent.futures import Executor
 from contextlib import closing, suppress
+from itertools import zip_longest
 from typing import Final
 
 import msgspec
@@ -23,11 +25,17 @@ from chainsim.api.loading import adapt_for_full_runs, load
 from chainsim.api.sweep_plan import Plan, job_for
 from chainsim.api.worst_attacks import shrink_and_save_worst
 from chainsim.explore.generate.budget import scenario_for_search
+from chainsim.explore.sweep.call_report import CallSearchReport
 from chainsim.explore.sweep.executors import require_importable, workers
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal, folder_of, similar_sweep_folders
-from chainsim.explore.sweep.report import SweepReport, report
+from chainsim.explore.sweep.report import (
+    SweepReport,
+    report,
+    report_without_seeds,
+    with_call_search,
+)
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.search import AttackSearch
 from chainsim.explore.sweep.strategies import scenario_of
@@ -76,28 +84,60 @@ def explore(
             require_importable(scenarios, plan.jobs, behaviours)
         for scenario in scenarios:  # failing runs are saved only after the sweep
             require_room(plan.out, scenario.name, max(plan.last, LONG_SEED))
-        done: list[tuple[Job, SweepReport, Sweep]] = []
-        reserved_s = 0.0
-        with workers(
-            plan.jobs,
-            plan.where,
-            twice=plan.twice,
-            say=observer.note,
-            scenarios=scenarios,
-            drawn=behaviours,
-        ) as pool:
-            for job, (row, _) in zip(jobs, bases, strict=True):
-                run = _search_worst_attacks if job.goal else _run_sweep
-                # The sweeps share the remaining time evenly, less what is reserved for shrinking.
-                share_s = (time_left_s() - reserved_s) / (len(jobs) - len(done))
-                with time_limit(share_s):
-                    result, progress = run(job, row, plan, *pool, observer)
-                reserved_s += _shrinking_time_s(progress, plan, share_s)
-                done.append((job, result, progress))
-                if progress.interrupted or (progress.failures and plan.stop_on_failure):
-                    break
-        _save_failures([(job, result) for job, result, _ in done], plan, observer)
-        return [(job, _finish(job, result, tally, plan, observer)) for job, result, tally in done]
+        rows = [row for row, _ in bases]
+        searches = _search_calls(jobs, rows, plan, observer)
+        has_failed = any(search and search.confirmed for search in searches)
+        reports = []
+        if plan.has_seeds and not has_failed and not (any(searches) and is_interrupted()):
+            reports = _run_sweeps(jobs, rows, plan, observer)
+    done = []
+    for job, row, swept, search in zip_longest(jobs, rows, reports, searches):
+        if swept or search:
+            done.append((job, with_call_search(swept or report_without_seeds(job, row), search)))
+    return done
+
+
+def _search_calls(
+    jobs: Sequence[Job], rows: Sequence[dict[str, str]], plan: Plan, observer: Observer
+) -> list[CallSearchReport | None]:
+    if not any(job.base.contracts for job in jobs):
+        return []
+    from chainsim.api.call_search import search_calls  # Other sweeps need none of its imports.
+
+    titled = [(_title(job, row), job.base) for job, row in zip(jobs, rows, strict=True)]
+    return search_calls(titled, plan, observer)
+
+
+def _title(job: Job, row: dict[str, str]) -> str:
+    return ", ".join(f"{path}={value}" for path, value in row.items()) or job.base.name
+
+
+def _run_sweeps(
+    jobs: Sequence[Job], rows: Sequence[dict[str, str]], plan: Plan, observer: Observer
+) -> list[SweepReport]:
+    """Runs the seeds of each job, and saves the failures. Returns a report per started sweep."""
+    done: list[tuple[Job, SweepReport, Sweep]] = []
+    reserved_s = 0.0
+    with workers(
+        plan.jobs,
+        plan.where,
+        twice=plan.twice,
+        say=observer.note,
+        scenarios=[job.base for job in jobs],
+        drawn=[name for job in jobs for name in job.model.behaviours],
+    ) as pool:
+        for job, row in zip(jobs, rows, strict=True):
+            run = _search_worst_attacks if job.goal else _run_sweep
+            # The sweeps share the remaining time evenly, less what is reserved for shrinking.
+            share_s = (time_left_s() - reserved_s) / (len(jobs) - len(done))
+            with time_limit(share_s):
+                result, progress = run(job, row, plan, *pool, observer)
+            reserved_s += _shrinking_time_s(progress, plan, share_s)
+            done.append((job, result, progress))
+            if progress.interrupted or (progress.failures and plan.stop_on_failure):
+                break
+    _save_failures([(job, result) for job, result, _ in done], plan, observer)
+    return [_finish(job, result, tally, plan, observer) for job, result, tally in done]
 
 
 def _job_of_row(row: dict[str, str], base: Scenario, plan: Plan, observer: Observer) -> Job:
@@ -161,7 +201,7 @@ def _run_sweep(
 ) -> tuple[SweepReport, Sweep]:
     """Runs one sweep. Returns its report, and the raw tallies from which that was made."""
     first, last, out = plan.first, plan.last, plan.out
-    title = ", ".join(f"{path}={value}" for path, value in row.items()) or job.base.name
+    title = _title(job, row)
     journal = Journal(folder_of(out, job), job, resume=plan.resume)
     if journal.code == UNKNOWN:
         observer.note(

@@ -73,6 +73,10 @@ class Observer:
         """A context manager that yields the progress callback of one sweep."""
         return nullcontext(lambda _found: None)
 
+    def watching_calls(self, _title: str, /) -> AbstractContextManager[Callable[[int, int], None]]:
+        """A context manager that yields the callback of a search of calls, for (done, planned)."""
+        return nullcontext(lambda _done, _planned: None)
+
     def watching_shrink(self) -> AbstractContextManager[Callable[[ShrinkStep], None]]:
         """A context manager that yields the progress callback for shrinking one failure."""
         return nullcontext(lambda _step: None)

@@ -32,7 +32,7 @@ from chainsim.api.loading import Source
 from chainsim.api.results import Sweep, Variation, VariationInterrupted
 from chainsim.api.run import load, open_run, run
 from chainsim.api.stress import Options, StressJob, StressTest, states_expectation
-from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
+from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan, with_calls
 from chainsim.api.values import Settings, as_text, plain
 from chainsim.explore.sweep.executors import require_importable
 from chainsim.results.storage import run_folder
@@ -312,8 +312,9 @@ def sweep(
     settings: Settings = (),
     *,
     seeds: int | range = 1000,
+    calls: int | None = None,
     jobs: int = 1,
-    strategy: str = "swarm",
+    strategy: str | None = None,
     time: str | timedelta | None = None,
     sizes: Iterable[int] = (),
     kinds: Iterable[str] = (),
@@ -335,9 +336,14 @@ def sweep(
     The result's ``table`` lists groups of similar failures, ``attacks`` lists the costliest attacks
     (with ``worst``), and ``report`` has the fields of ``--json``.
     """
-    span = seeds if isinstance(seeds, range) else range(whole_number("seeds", seeds, MAX_SEED))
-    if span.step != 1 or not 0 <= span.start < span.stop <= MAX_SEED:
-        raise Refused(f"seeds: expected consecutive seeds, like range(500, 600), got {span}")
+    if not isinstance(seeds, range):
+        span = range(whole_number("seeds", seeds, MAX_SEED, minimum=0))
+    elif seeds.step == 1 and 0 <= seeds.start < seeds.stop <= MAX_SEED:
+        span = seeds
+    else:
+        raise Refused(f"seeds: expected consecutive seeds, like range(500, 600), got {seeds}")
+    if calls is not None:
+        calls = whole_number("calls", calls, MAX_SEED, minimum=0)
     if validators is not None:
         if sizes:
             raise Refused("give either validators or sizes")
@@ -346,7 +352,7 @@ def sweep(
         first=span.start,
         last=span.stop,
         jobs=whole_number("jobs", jobs, MAX_JOBS),
-        strategy=strategy,
+        strategy="swarm" if strategy is None else strategy,
         limit_s=time_limit_s(time),
         sizes=_join_with_commas(sizes, "sizes"),
         kinds=_join_with_commas(kinds, "kinds"),
@@ -359,6 +365,7 @@ def sweep(
         resume=resume,
         out=Path(out),
     )
+    plan = with_calls(plan, calls, is_narrowed=isinstance(seeds, range) or strategy is not None)
     with commands.temporary_permissions():
         changes = changes_of(settings, protocol, None)
         base, _ = load_with_warnings(scenario, changes, None, command, purpose=Purpose.SWEEP)

@@ -17,10 +17,12 @@ from chainsim.report.wording.settlements import money as wording
 from chainsim.results.judging.expectations import tolerated
 from chainsim.results.values.money.totals import Settlements
 from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSummary
+from chainsim.support.exit_codes import ExitCode
 from chainsim.support.text.foreign import sanitise_text
 from scenarios.tables.expect_spec import Expect
 
 if TYPE_CHECKING:
+    from chainsim.explore.sweep.call_report import CallSearchReport
     from chainsim.explore.sweep.failures import Group
     from chainsim.explore.sweep.report import SweepReport
     from chainsim.studies.planning.variation import RunRow
@@ -169,6 +171,18 @@ def suite_of_sweep(name: str, report: SweepReport) -> Suite:
         message = f"not judged: {len(cut)} seeds were cut short, first seed {cut[0]}"
         cases.append(Case("interrupted seeds", "skipped", message))
     return Suite(name, cases, report.wall_s, "\n".join((headline(report), *caveats(report))))
+
+
+def suite_of_call_search(name: str, search: CallSearchReport, *, is_alone: bool) -> Suite:
+    """A JUnit suite with the one case ``calls``. The search ``is_alone`` if no seeds followed."""
+    from chainsim.explore.calls.terminal import find_text, headline, remarks
+
+    verdict = headline(name, search)
+    status: Status = "passed" if search.has_tested else "skipped"
+    if code := search.exit_code(is_alone=is_alone):
+        status = "error" if code in (ExitCode.INTERNAL, ExitCode.INTERRUPTED) else "failure"
+    case = Case("calls", status, "\n".join(map(find_text, search.finds)) or verdict)
+    return Suite(name, [case], search.cpu_s, "\n".join((verdict, *remarks(search))))
 
 
 def _case_of_property_kind(report: SweepReport, kind: str) -> Case:

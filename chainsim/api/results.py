@@ -12,6 +12,10 @@ from typing import Final
 from chainsim.api.run_outcome import Outcome, Run
 from chainsim.api.table import Table
 from chainsim.api.varying import contract_cells, csv_lines, rank_cells
+from chainsim.explore.calls import terminal as calls
+from chainsim.explore.sweep.call_report import CallFind
+from chainsim.explore.sweep.failures import Group
+from chainsim.explore.sweep.outcome import BROKEN
 from chainsim.explore.sweep.report import SweepReport
 from chainsim.explore.sweep.terminal import caveats, headline
 from chainsim.report.terminal.layout import UNICODE
@@ -126,6 +130,17 @@ def _with_unit(column: str) -> str:
     return column + {"duration": "_us", "money": "_minor", "dollars": "_minor"}.get(unit, "")
 
 
+def _row_of_group(group: Group) -> tuple[object, ...]:
+    failure = group.check, group.kind, group.category
+    first_run = group.seed, ", ".join(group.faults), group.detail, group.run_dir or None
+    return *failure, group.count, *first_run, group.shrunk or None
+
+
+def _row_of_find(find: CallFind) -> tuple[object, ...]:
+    check, kind = (BROKEN, "error") if find.kind == "exception" else ("contracts", "safety")
+    return check, kind, find.name, 1, None, "", find.detail, None, find.file
+
+
 class Sweep(Outcome):
     """The result of ``sweep``."""
 
@@ -135,29 +150,23 @@ class Sweep(Outcome):
         self.exit_code = ExitCode(report.exit_code)
         # ``lost`` says why the executor of the runs stopped, if it did.
         aborted = [f"aborted: {report.lost}"] if report.lost else []
-        self.verdict = "; ".join((headline(report), *aborted, *caveats(report)))
-        self.failures = tuple(
-            f"seed {group.seed}: {group.check}: {group.detail}" for group in report.groups
-        )
+        verdicts = [] if report.seeds_skipped else [headline(report), *aborted, *caveats(report)]
+        failures = [f"seed {group.seed}: {group.check}: {group.detail}" for group in report.groups]
+        if search := report.call_search:
+            verdicts[:0] = calls.headline(report.title, search), *calls.remarks(search)
+            failures[:0] = map(calls.find_text, search.finds)
+        self.verdict = "; ".join(verdicts)
+        self.failures = tuple(failures)
         self.table: Final = Table.of(
             ("check", "kind", "category", "runs", "seed", "faults", "detail", "run_dir", "shrunk"),
             (
-                (
-                    group.check,
-                    group.kind,
-                    group.category,
-                    group.count,
-                    group.seed,
-                    ", ".join(group.faults),
-                    group.detail,
-                    group.run_dir or None,
-                    group.shrunk or None,
-                )
-                for group in report.groups
+                *map(_row_of_find, search.confirmed if search else ()),
+                *map(_row_of_group, report.groups),
             ),
         )
         """One row per group of similar failures, with its first seed and that seed's run.
-        ``shrunk`` is the file with the smallest scenario that fails in the same way."""
+        ``shrunk`` is the file with the smallest scenario that fails in the same way. A confirmed
+        find among the contracts' calls has a row without a seed."""
         self.attacks: Final = Table.of(
             ("figure", "attackers", "evidence", "view_changes", "description", "file"),
             (

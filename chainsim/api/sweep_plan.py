@@ -74,6 +74,35 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
     attackers: str | None = None
     """The number of validators that attack, or their ids separated by commas."""
     no_evidence: bool = False
+    calls: int | None = None
+    """The number of contracts' calls to search before the seeds. None: the search's own budget."""
+
+    @property
+    def has_seeds(self) -> bool:
+        return self.first < self.last
+
+
+def with_calls(plan: Plan, calls: int | None, *, is_narrowed: bool) -> Plan:
+    """Applies ``--calls``. Without it, a sweep for the worst attack searches no calls, and nor does
+    one that the user has narrowed to a strategy or a range of seeds."""
+    if calls is None and (is_narrowed or plan.worst is not None):
+        calls = 0
+    return msgspec.structs.replace(plan, calls=calls)
+
+
+def _refuse_idle_options(base: Scenario, plan: Plan) -> None:
+    """Raises ``Refused`` if ``--calls`` or ``--seeds 0`` leaves nothing to search."""
+    if plan.calls and not base.contracts:
+        raise Refused(f"--calls: {base.name} has no contracts; leave the option out")
+    if plan.has_seeds:
+        return
+    if not base.contracts:
+        raise Refused(f'--seeds: "0" holds no seeds, and {base.name} has no contracts to search')
+    if plan.calls == 0 or plan.worst is not None:
+        raise Refused(
+            "--seeds 0 only searches the contracts' calls, so leave out --calls 0, --strategy "
+            "and --worst"
+        )
 
 
 def job_for(base: Scenario, plan: Plan, *, fixed_size: bool, fixed_disk: bool = False) -> Job:
@@ -85,6 +114,7 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool, fixed_disk: bool = 
     if plan.strategy not in OFFERED:
         hint = did_you_mean(plan.strategy, OFFERED)
         raise Refused(f'--strategy: there is no "{plan.strategy}"{hint}')
+    _refuse_idle_options(base, plan)
     model, strategy = model_of(base), STRATEGIES[plan.strategy]
     if fixed_disk:
         model = msgspec.structs.replace(model, fsyncs=())
@@ -108,7 +138,7 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool, fixed_disk: bool = 
     if plan.resume and plan.spec is None:
         # An option that was left out takes the value with which the sweep began.
         job = resumable_job(plan.out, job)
-    if job.goal is not None:
+    if job.goal is not None or not plan.has_seeds:
         return job
     _refuse_inapplicable_checks(job)
     if strategy.has_network or not strategy.has_ledger:

@@ -1,6 +1,6 @@
 """The fields of the commands' JSON outputs, for docs/fields/results.md."""
 
-from chainsim.explore.sweep import worst
+from chainsim.explore.sweep import call_report, worst
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.reach import Reach
@@ -30,6 +30,10 @@ SWEEP = {
     "worst": worst.Worst,
     "worst.attacks": worst.WorstAttack,
     "worst.baseline and worst.attacks.effect": Effect,
+    "call_search": call_report.CallSearchReport,
+    "call_search.finds": call_report.CallFind,
+    "call_search.methods": call_report.MethodSummary,
+    "call_search.gain": call_report.StrangerGain,
 }
 STRESS = {
     "findings": stress_values.Findings,

@@ -67,6 +67,17 @@ def count_progress_callback(what: str) -> Iterator[Callable[[int, int], None]]:
 
 
 @contextmanager
+def watching_calls(title: str) -> Iterator[Callable[[int, int], None]]:
+    """Yields a callback that shows the progress of a search of contracts' calls."""
+    with _display(100) as (show, _say):
+
+        def on_progress(done: int, planned: int) -> None:
+            show(done * 100 // max(1, planned), f"{title}: {done:,} of {planned:,} calls")
+
+        yield on_progress
+
+
+@contextmanager
 def watching_shrink() -> Iterator[Callable[[ShrinkStep], None]]:
     """Yields a callback that shows the progress of minimising a failing scenario."""
     with _display(100) as (show, _say):
@@ -87,5 +98,6 @@ class Terminal(Observer):
 
     note = staticmethod(output.note)
     invocation = staticmethod(output.invocation)
+    watching_calls = staticmethod(watching_calls)
     watching_shrink = staticmethod(watching_shrink)
     watching_sweep = staticmethod(watching_sweep)

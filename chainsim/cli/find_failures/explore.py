@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import rich_click as click
+from click.core import ParameterSource
 
 from chainsim.cli.common import options, output, own_protocol
 from chainsim.cli.common.scenario_argument import load
@@ -22,6 +23,10 @@ from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting, split_values
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from chainsim.api.junit import Suite
+    from chainsim.api.sweep_plan import Plan
     from chainsim.explore.sweep.job import Job
     from chainsim.explore.sweep.report import SweepReport
 
@@ -60,7 +65,13 @@ def _require_scenario(context: click.Context, _: click.Parameter, name: str | No
     "--seeds",
     metavar="N[:M]",
     default="1000",
-    help="Seeds 0 to N-1, or N to M-1.  [default: 1000]",
+    help="Seeds 0 to N-1, or N to M-1; 0 only searches the calls.  [default: 1000]",
+)
+@click.option(
+    "--calls",
+    metavar="N",
+    type=click.IntRange(0, MAX_SEED),
+    help="Calls of contracts to search before the seeds.  [default: 50,000, or 10 CPU seconds]",
 )
 @options.jobs_per_core_option("Worker processes; --twice doubles them, so it halves the default.")
 @options.executor("seeds")
@@ -124,9 +135,12 @@ def _require_scenario(context: click.Context, _: click.Parameter, name: str | No
 @options.junit
 @options.out("Folder for failing runs, and for the journal that --resume reads.")
 @options.external_or_classes
+@click.pass_context
 def command(
+    context: click.Context,
     scenario: str,
     seeds: str,
+    calls: int | None,
     limit: str | None,
     vary: tuple[str, ...],
     overrides: tuple[str, ...],
@@ -142,20 +156,21 @@ def command(
     i gives the same run whatever the number of jobs. Exits with 3 or 4 if a run fails, and with 1
     if no seed was judged, as when no run decided anything.
 
+    The calls of a scenario's contracts are searched first, and a failure there ends the command.
+
     With --vary, the variants share --time evenly. Some seeds replace a varied window or latency,
     and a row that ran exactly like the first is named.
     """
-    from chainsim.api import junit as xml
     from chainsim.api.arguments import changes_of
     from chainsim.api.exploring import explore
-    from chainsim.api.sweep_plan import Plan
+    from chainsim.api.sweep_plan import Plan, with_calls
     from chainsim.cli.common.junit_file import collect_junit_suites
     from chainsim.cli.common.progress import interruptible
     from chainsim.cli.common.sweep_progress import Terminal
     from scenarios.syntax.changes import Purpose
 
     with collect_junit_suites(junit, scenario) as suites:
-        first, last = parse_seed_range(seeds)
+        first, last = (0, 0) if seeds == "0" else parse_seed_range(seeds)
         if protocol and "," in protocol:  # shorthand for --vary, as in ``run``
             vary = (f"consensus.protocol={protocol}", *vary)
             protocol = None
@@ -168,6 +183,9 @@ def command(
             attackers=",".join(attackers) if attackers else None,
             **plan_fields,
         )
+        source = context.get_parameter_source("strategy")
+        is_narrowed = ":" in seeds or source != ParameterSource.DEFAULT
+        plan = with_calls(plan, calls, is_narrowed=is_narrowed)
         # ``--vary`` gives one row of settings for each sweep. Write each as PATH=VALUE overrides.
         varied = [list(map("=".join, row.items())) for row in rows]
         bases = [
@@ -178,15 +196,29 @@ def command(
         with interruptible():
             done = explore(list(zip(rows, bases, strict=True)), plan, Terminal())
         reports = [report for _, report in done]
-        names = [
-            ", ".join((scenario, f"worst {plan.worst}" if plan.worst else plan.strategy, *texts))
-            for texts in varied
-        ]
-        suites.extend(map(xml.suite_of_sweep, names, reports))
-        for name in names[len(reports) :]:
-            suites.append(xml.unfinished(name, "skipped", "not run: an earlier sweep stopped"))
+        suites.extend(_junit_suites(scenario, plan, rows, reports))
     _print_reports(reports, [job for job, _ in done], as_json=as_json)
     return decisive_exit_code(ExitCode(report.exit_code) for report in reports)
+
+
+def _junit_suites(
+    scenario: str, plan: Plan, rows: list[dict[str, str]], reports: list[SweepReport]
+) -> Iterator[Suite]:
+    """Yields the suites of each row of ``--vary``: that of its calls, and that of its seeds."""
+    from chainsim.api import junit
+
+    method = f"worst {plan.worst}" if plan.worst else plan.strategy
+    for row in rows:
+        settings = list(map("=".join, row.items()))
+        report = next((report for report in reports if report.varied == row), None)
+        if report and (search := report.call_search):
+            name = ", ".join((scenario, "calls", *settings))
+            yield junit.suite_of_call_search(name, search, is_alone=report.seeds_skipped)
+        name = ", ".join((scenario, method, *settings))
+        if report and not report.seeds_skipped:
+            yield junit.suite_of_sweep(name, report)
+        elif plan.has_seeds or report is None:
+            yield junit.unfinished(name, "skipped", "not run: an earlier sweep stopped")
 
 
 def _print_reports(reports: list[SweepReport], jobs: list[Job], *, as_json: bool) -> None:
@@ -199,7 +231,22 @@ def _print_reports(reports: list[SweepReport], jobs: list[Job], *, as_json: bool
     flags = [exec_flag(job.base.consensus.protocol) for job in jobs]
     context = click.get_current_context(silent=True)
     arguments = shell.join(context.meta.get("chainsim.arguments", ())) if context else ""
-    output.console().print(render(reports, output.invocation(), flags, arguments), crop=False)
+    console, program = output.console(), output.invocation()
+    parts, sweeps, sweep_flags = [], [], []
+    for report, flag in zip(reports, flags, strict=True):
+        if report.call_search:
+            from chainsim.explore.calls import terminal as calls
+
+            parts.append(calls.render(report.title, report.call_search, program, flag))
+        if not report.seeds_skipped:
+            sweeps.append(report)
+            sweep_flags.append(flag)
+    if sweeps:
+        parts.append(render(sweeps, program, sweep_flags, arguments))
+    for number, part in enumerate(parts):
+        if number:
+            console.print()
+        console.print(part, crop=False)
 
 
 # -- options ---------------------------------------------------------------------------

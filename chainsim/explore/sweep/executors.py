@@ -86,7 +86,7 @@ def workers(
     seed = hash_seed.of(*(scenario.consensus.protocol for scenario in scenarios))
     is_automatic = jobs is None
     if jobs is None:
-        jobs = _default_jobs(where, users_code_of_all(scenarios, drawn), twice=twice)
+        jobs = default_jobs(where, users_code_of_all(scenarios, drawn), twice=twice)
     # Spawned processes would run the user's script again; ``WithoutMain`` prevents that.
     if where == LOCAL and twice:
         one, other = HASH_SEEDS if seed is None else (str(seed), str(seed))
@@ -117,7 +117,7 @@ def workers(
             raise Refused(f"--executor: {error}") from None
 
 
-def _default_jobs(where: str, code: UsersCode, *, twice: bool) -> int:
+def default_jobs(where: str, code: UsersCode, *, twice: bool) -> int:
     """Return the number of jobs that keeps every local core busy. It is 1 on a cluster, and if some
     of the user's ``code`` is defined in the main script, which workers can't import."""
     if where != LOCAL or any(name.startswith("__main__:") for name in code):

@@ -15,6 +15,7 @@ random faults. Terms:
 import msgspec
 
 from chainsim.checks.suite import SPECIFICATION
+from chainsim.explore.sweep.call_report import CallSearchReport
 from chainsim.explore.sweep.changes import CHANGES
 from chainsim.explore.sweep.coverage import CHANGE, EFFECT, FAULT, OWN_CHECK
 from chainsim.explore.sweep.failures import Group
@@ -166,6 +167,11 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     """For each kind of change of validators or settings, the number of seeds in which it came into
     force; empty if none did. ``new-limit-reached`` counts those in which a block then filled a
     changed limit."""
+    call_search: CallSearchReport | None = None
+    """The search of the contracts' calls; None if there was none."""
+    seeds_skipped: bool = False
+    """Whether no seed was begun, because of ``--seeds 0`` or because that search ended the
+    command."""
 
     def ran_like(self, other: SweepReport) -> bool:
         """Whether two sweeps are known to have made the same runs."""
@@ -244,6 +250,28 @@ def report(job: Job, first_seed: int, varied: dict[str, str], sweep: Sweep) -> S
         determinism_not_tested=_why_not_repeated(job, sweep),
         effective_faults=_effective_faults(sweep),
         effective_changes=_effective_changes(sweep),
+    )
+
+
+def with_call_search(sweep: SweepReport, search: CallSearchReport | None) -> SweepReport:
+    """Add the search of calls that preceded a sweep to its report, and to its exit code."""
+    if search is None:
+        return sweep
+    codes = [search.exit_code(is_alone=sweep.seeds_skipped)]
+    if not sweep.seeds_skipped:
+        codes.append(ExitCode(sweep.exit_code))
+    return msgspec.structs.replace(
+        sweep,
+        call_search=search,
+        exit_code=int(decisive_exit_code(codes)),
+        interrupted=sweep.interrupted or search.cut_short_by == "interrupt",
+    )
+
+
+def report_without_seeds(job: Job, varied: dict[str, str]) -> SweepReport:
+    """Build the report of a sweep that ends with its search of calls."""
+    return msgspec.structs.replace(
+        report(job, 0, varied, Sweep()), seeds_skipped=True, never_seen=(), unspecified=None
     )
 
 

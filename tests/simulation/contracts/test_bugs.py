@@ -120,7 +120,7 @@ def test_a_global_cache_that_changes_no_result_is_allowed():
 def test_a_sweep_names_the_calls_that_it_never_saw_accepted():
     promise = called(1, "ash", "loans.promise(name='a', to='elm', amount='5 USD', by='20s')")
     too_much = called(2, "ash", "loans.repay(name='a', amount='6 USD')", expect_code="any")
-    unseen = chainsim.sweep(market(promise, too_much), seeds=1, jobs=1).report.never_seen
+    unseen = chainsim.sweep(market(promise, too_much), seeds=1, calls=0).report.never_seen
     assert ("call:loans.promise" in unseen, "call:loans.repay" in unseen) == (False, True)
 
 

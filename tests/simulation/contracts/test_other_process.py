@@ -97,7 +97,7 @@ def test_a_reloaded_module_is_tested_in_its_new_version(tmp_path, monkeypatch):
 
 def test_a_sweep_reports_the_first_differing_call_once():
     processes.end_processes()
-    sweep = chainsim.sweep(unsteady("set"), seeds=2, jobs=1, shrink=False)
+    sweep = chainsim.sweep(unsteady("set"), seeds=2, calls=0, shrink=False)
     [group] = sweep.report.groups
     assert (sweep.exit_code, group.count, calls_in(group.detail)) == (70, 1, THIRD_CALL)
 
@@ -105,6 +105,6 @@ def test_a_sweep_reports_the_first_differing_call_once():
 def test_a_sweep_says_why_no_other_process_executed_the_calls(monkeypatch):
     processes.end_processes()
     monkeypatch.setattr(own_python, "PYTHON", ("no-such-python",))
-    sweep = chainsim.sweep(unsteady(), seeds=1, jobs=1)
+    sweep = chainsim.sweep(unsteady(), seeds=1, calls=0)
     assert sweep.ok
     assert sweep.report.determinism_not_tested.startswith("Python did not start")
