@@ -47,7 +47,8 @@ def with_fewest_calls(gain: Gain, scene: Scene) -> Gain:
         wait_us = dropped.wait_us + following.wait_us
         calls = (*gain.calls[:position], replace(following, wait_us=wait_us), *rest)
         if amounts := _gained_by(calls, gain, scene):
-            gain = replace(gain, amounts=amounts, calls=calls)
+            # A later call may only have undone the dropped one, so all are tried again.
+            return with_fewest_calls(replace(gain, amounts=amounts, calls=calls), scene)
     return gain
 
 

@@ -83,7 +83,7 @@ def test_the_search_alone_passes_only_if_a_call_was_accepted():
 
 def test_a_strangers_gain_is_printed_within_80_columns_and_is_no_failure(chainsim):
     done = chainsim(
-        *EXPLORE, "--set", using("Open"), "--seeds", "0", "--calls", "600", COLUMNS="80"
+        *EXPLORE, "--set", using("Open"), "--seeds", "0", "--calls", "3000", COLUMNS="80"
     )
     assert done.returncode == 0, done.stderr
     assert "by its own calls alone: box.take()" in " ".join(done.stdout.split())
