@@ -5,7 +5,8 @@ import re
 import pytest
 
 import chainsim
-from tests.docs.pages import ROOT, save_files
+from chainsim.cli.write_and_run.new_contract import contract_files
+from tests.docs.pages import ADDITION, ROOT, blocks
 
 pytestmark = pytest.mark.slow
 
@@ -21,35 +22,18 @@ REMEDIES = {
         f"faults[0].behaviour={EXAMPLE}:Postpone",
     ),
 }
-CALLS_IN_THE_KIT = """
-import pytest
-import trio
 
 
-@pytest.mark.trio
-async def test_only_the_buyer_ends_a_deal(network):
-    async with network(scenario="escrow.toml") as net:
-        alice, bob = net.party("alice"), net.party("bob")
-        await trio.sleep(6)  # simulated seconds
-        assert (await bob.call("escrow.confirm", name="lamp")).code == "E_CONTRACT"
-        await trio.sleep(5)
-        assert (await alice.call("escrow.take_back", name="lamp")).ok
-"""
-
-
-def test_a_party_calls_the_escrow_and_its_flow_keeps_the_invariant(pytester, monkeypatch):
-    monkeypatch.setenv("PYTHONPATH", str(ROOT))
-    save_files(GUIDE, pytester.path)
-    busy = """
-        import chainsim
-
-        def test_busy():
-            assert chainsim.run("busy.toml").exit_code == 0
-    """
-    pytester.makepyfile(test_busy=busy, test_escrow=CALLS_IN_THE_KIT)
-    # In this process, pytester would unload the contracts' modules that the tests import first.
-    result = pytester.runpytest_subprocess("-p", "chainsim.pytest_plugin")
-    result.assert_outcomes(passed=2, warnings=0)
+def test_the_excerpts_are_from_the_files_that_new_writes(tmp_path):
+    written = "\n".join(contract_files(tmp_path / "escrow.py").values())
+    excerpts = [
+        block.text
+        for block in blocks(GUIDE)
+        if block.language == "python" and not ADDITION.match(block.text)
+    ]
+    assert excerpts
+    for passage in "\n".join(excerpts).split("\n\n"):
+        assert passage in written
 
 
 @pytest.mark.parametrize("remedy", REMEDIES)

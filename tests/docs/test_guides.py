@@ -14,7 +14,7 @@ SEVERAL_RUNS = re.compile(r"--vary|--rate \S+,")
 
 
 def test_the_guides_and_the_template_use_the_current_schema() -> None:
-    for path in (*GUIDES, ROOT / "scenarios/data/new-scenario.toml"):
+    for path in (*GUIDES, *(ROOT / "scenarios/data").glob("new-*")):
         for number in re.findall(r'schema(?: = |": )(\d+)', path.read_text("utf-8")):
             assert int(number) == max(SCHEMAS), path
 

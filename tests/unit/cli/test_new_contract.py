@@ -25,6 +25,14 @@ def test_the_scenario_and_the_test_of_a_new_contract_pass(chainsim, folder, modu
     runpy.run_path(f"test_{module}.py")["test_only_the_buyer_confirms_a_deal"]()
 
 
+@pytest.mark.slow
+def test_the_search_of_calls_finds_nothing_in_a_new_contract(chainsim, folder, request):
+    request.addfinalizer(lambda: sys.modules.pop("searched", None))
+    chainsim("new", "searched.py")
+    done = chainsim("explore", "searched.toml", "--seeds", "0", "--calls", "2000", "--jobs", "1")
+    assert done.returncode == 0
+
+
 @pytest.mark.parametrize("existing", ["shop.py", "shop.toml", "test_shop.py"])
 def test_nothing_is_written_if_one_of_the_files_exists(chainsim, folder, existing):
     Path(existing).write_text("mine")
