@@ -137,7 +137,8 @@ def _require_scenario(context: click.Context, _: click.Parameter, name: str | No
 @options.external_or_classes
 @click.pass_context
 def command(
-    context: click.Context,
+    context: click.RichContext,
+    /,
     scenario: str,
     seeds: str,
     calls: int | None,
