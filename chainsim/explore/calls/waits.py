@@ -15,11 +15,11 @@ from nodes.ledger.contracts.debts import MICROSECOND, Debt
 from nodes.ledger.store.kinds import OWED
 from nodes.ledger.transactions import DayOpen, decode_body
 from nodes.ledger.values.contract_records import serial_key
+from scenarios.values.units import SECOND_US
 
-_SECOND_US: Final = 1_000_000
-_USUAL_JUMPS_US: Final = tuple(count * _SECOND_US for count in (2, 2, 20, 20, 600, 600, 7200))
+_USUAL_JUMPS_US: Final = tuple(count * SECOND_US for count in (2, 2, 20, 20, 600, 600, 7200))
 _PERCENTS_OF_A_SPAN: Final = (10, 20, 50, 100, 100, 100, 200)
-_AFTER_ROUTINE_US: Final = 10 * _SECOND_US
+_AFTER_ROUTINE_US: Final = 10 * SECOND_US
 """The time into a day at which its coupons and redemptions are usually paid."""
 
 
