@@ -20,7 +20,7 @@ from chainsim.studies.attack.values import Aim
 from chainsim.studies.designs import seat_answers
 from chainsim.studies.designs.answer_table import AnswerTable
 from chainsim.studies.designs.attack_answers import DesignAttacks
-from chainsim.studies.designs.city_answers import FatalLosses, SearchedDesign, shared_outage
+from chainsim.studies.designs.city_answers import SearchedDesign, shared_outage
 from chainsim.studies.designs.design import Design, LoadedDesign
 from chainsim.studies.designs.profiles import profiles_of
 from chainsim.studies.designs.questions_left_out import (
@@ -29,7 +29,7 @@ from chainsim.studies.designs.questions_left_out import (
     leave_out_for_business,
     leave_out_for_seats,
 )
-from chainsim.studies.designs.single_runs import FaultlessRun, OwnOutage
+from chainsim.studies.designs.single_runs import FatalLosses, FaultlessRun, OwnOutage
 from chainsim.studies.designs.values import (
     Cell,
     Comparison,
@@ -49,14 +49,14 @@ DEFAULT_LENGTH_US: Final = 2 * HOUR_US
 
 
 class Stage(StrEnum):
-    """The parts of the work, in their order."""
+    """The parts of the work."""
 
     SEATS = "seats"
     ATTACKS = "attacks"
+    RUNS = "runs"
+    """The full runs that need no search, such as the user's own outages."""
     SEARCH = "search"
     """The search for the worst losses of a city. Its total is only a guess."""
-    RUNS = "runs"
-    """The user's own outages, and any run that the search has not made."""
 
 
 type OnProgress = Callable[[Stage, int, int], None]
@@ -118,8 +118,9 @@ class DesignStudy:
             forks = resources.enter_context(Forks[RunRow](jobs, self._report))
             self._ask_seats(forks)
             self._ask_attacks(forks)
+            self._run_known_outages(forks)
             self._search_cities(forks, on_slow)
-            self._make_single_runs(forks)
+            self._ask_finality(forks)
 
     def comparison(self) -> Comparison:
         """The results so far."""
@@ -187,6 +188,27 @@ class DesignStudy:
             test.start(forks, on_goal)
         forks.wait()
 
+    def _run_known_outages(self, forks: Forks[RunRow]) -> None:
+        """Run the loss of each city that stops the ledger, and the user's own outages."""
+        question = Question.FATAL_CITIES
+        fatal = self._table.prepare([question], lambda each: FatalLosses(each, self._length_us))
+        runs = [run for losses in fatal for run in losses.runs.values()]
+        runs += (run for outage in self._own_outages for run in outage.runs)
+        self._begin(Stage.RUNS, len(runs))
+
+        def answer_if_known() -> None:
+            if self._table.is_open(question) and all(losses.has_ended for losses in fatal):
+                self._table.answer(question, [losses.cell() for losses in fatal])
+
+        def on_end() -> None:
+            answer_if_known()
+            self._advance()
+
+        answer_if_known()
+        for run in runs:
+            run.start(forks, on_end)
+        forks.wait()
+
     def _search_cities(
         self, forks: Forks[RunRow], on_slow: Callable[[Sequence[str]], None]
     ) -> None:
@@ -204,44 +226,25 @@ class DesignStudy:
         for question, figure in zip(OF_MONEY, FIGURES, strict=True):
             self._table.answer(question, [each.worst(figure, shared) for each in searched])
 
-    def _make_single_runs(self, forks: Forks[RunRow]) -> None:
-        fatal = self._table.prepare([Question.FATAL_CITIES], self._fatal_losses)
+    def _ask_finality(self, forks: Forks[RunRow]) -> None:
         faultless = self._table.prepare([Question.FINALITY], self._faultless_run)
-        runs = [run for losses in fatal for run in losses.runs.values()]
-        runs += (each.run for each in faultless if each.run)
-        runs += (run for outage in self._own_outages for run in outage.runs)
-        self._begin(Stage.RUNS, len(runs))
-
-        def answer_finished() -> None:
-            if self._table.is_open(Question.FATAL_CITIES) and all(each.has_ended for each in fatal):
-                self._table.answer(Question.FATAL_CITIES, [each.cell() for each in fatal])
-            if self._table.is_open(Question.FINALITY) and all(each.has_ended for each in faultless):
-                self._answer_finality([each.cell() for each in faultless])
-
-        def on_end() -> None:
-            answer_finished()
-            self._advance()
-
-        answer_finished()
-        for run in runs:
-            run.start(forks, on_end)
-        forks.wait()
-
-    def _fatal_losses(self, design: LoadedDesign) -> FatalLosses:
-        searched = self._searched.get(design)
-        known = searched.halts(self._shared_losses) if searched else {}
-        return FatalLosses(design, known, self._length_us)
-
-    def _faultless_run(self, design: LoadedDesign) -> FaultlessRun:
-        searched = self._searched.get(design)
-        return FaultlessRun(design, searched.losses if searched else None)
-
-    def _answer_finality(self, cells: Sequence[Cell[Finding] | None]) -> None:
+        if not faultless:
+            return
+        if runs := [each.run for each in faultless if each.run]:
+            self._begin(Stage.RUNS, len(runs))
+            for run in runs:
+                run.start(forks, self._advance)
+            forks.wait()
+        cells = [each.cell() for each in faultless]
         pairs = zip(self._designs, cells, strict=True)
         if labels := tuple(design.label for design, cell in pairs if cell is None):
             self._table.leave_out(LeftOut((Question.FINALITY,), Reason.NOTHING_FINAL, labels))
         else:
             self._table.answer(Question.FINALITY, filter(None, cells))
+
+    def _faultless_run(self, design: LoadedDesign) -> FaultlessRun:
+        searched = self._searched.get(design)
+        return FaultlessRun(design, searched.losses if searched else None)
 
     def _begin(self, stage: Stage, total: int) -> None:
         self._step = stage, 0, total

@@ -123,8 +123,6 @@ class Loss(msgspec.Struct, frozen=True, tag="loss"):
     late: int
     late_us: int | None
     """The time from the missed close until the last late settlement; None if none missed one."""
-    halt_us: int
-    """The longest time for which the ledger served no one."""
 
 
 type Finding = (

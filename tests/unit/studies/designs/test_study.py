@@ -86,8 +86,8 @@ def left_out_at_once(*designs, **options):
         ([Finality(100), Finality(105), Finality(106)], [True, True, False]),
         ([Institutions(2), Institutions(3)], [False, True]),
         ([Threat(Chance.POSSIBLY), Threat(Chance.YES), Threat(Chance.NO)], [False, False, True]),
-        ([Loss(1, 0, None, 0), Loss(0, 10**6, 5, 0)], [False, True]),
-        ([Loss(100, 9, 5, 0), Loss(104, 0, None, 0)], [False, True]),
+        ([Loss(1, 0, None), Loss(0, 10**6, 5)], [False, True]),
+        ([Loss(100, 9, 5), Loss(104, 0, None)], [False, True]),
     ],
 )
 def test_the_best_answers_are_those_within_five_percent(findings, best):
