@@ -69,8 +69,9 @@ class LoadedDesign:
 
     @cached_property
     def business(self) -> object:
-        """A value that is equal for two designs if their transactions are, and are worth alike."""
-        return business_of(self.scenario), self.genesis.currency, self._per_usd_e4
+        """A value that is equal for two designs with the same dates, transactions and rates."""
+        rates = self.genesis.currency, self._per_usd_e4
+        return self.scenario.calendar.start, business_of(self.scenario), rates
 
     def changed(self, settings: Point) -> Changes:
         """The design's changes, followed by ``settings``."""

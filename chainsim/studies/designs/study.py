@@ -136,8 +136,16 @@ class DesignStudy:
             length_us=self._length_us,
             currency=self._designs[0].currency if self._has_amounts else None,
             cities=tuple(sorted({city for each in searched for city in each.losses.cities})),
-            estimates=sum(each.losses.estimates for each in searched),
+            uncounted_assets=self._uncounted_assets(),
         )
+
+    def _uncounted_assets(self) -> tuple[str, ...]:
+        rows = [run.row for outage in self._own_outages for run in outage.runs if run.has_ended]
+        for searched in self._searched.values():
+            rows += (*searched.losses.estimates, *searched.losses.rows.values())
+        impacts = (impact for row in rows for impact in row.money.impacts)
+        harmed = {impact.asset for impact in impacts if impact.value_failed_or_late}
+        return tuple(sorted(harmed - {self._designs[0].genesis.currency}))
 
     def _ask_seats(self, forks: Forks[RunRow]) -> None:
         self._begin(Stage.SEATS, len(self._designs))

@@ -272,5 +272,6 @@ class Comparison(msgspec.Struct, frozen=True, kw_only=True):
     """None if no amounts are compared."""
     cities: tuple[str, ...] = ()
     """The cities that were searched for their worst loss."""
-    estimates: int = 0
-    """The number of outages whose quick estimates chose those in ``outages``."""
+    uncounted_assets: tuple[str, ...] = ()
+    """The assets that failed or were late in some outage, but that the amounts leave out, because
+    the scenario states no rate for them."""

@@ -63,8 +63,8 @@ class CityLosses:
         """The finished full runs."""
         self.baseline_metrics: Final[dict[str, int]] = {}
         """The figures of the run without faults; empty until it has ended."""
-        self.estimates = 0
-        """The number of losses that were screened in this design."""
+        self.estimates: Final[list[RunRow]] = []
+        """The rows that were screened in this design."""
         self._shared: SharedRun | None = None
 
     @cached_property

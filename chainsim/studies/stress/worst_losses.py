@@ -77,7 +77,7 @@ class _DesignSearch:
         estimates: _Estimates = {}
         # An estimate near an order or a deadline is unreliable, but the best guide that there is.
         self.design.screening.screen(tasks, forks, estimates.__setitem__, estimates.__setitem__)
-        self.design.estimates += len(estimates)
+        self.design.estimates.extend(estimates.values())
         return estimates
 
     def causes_of_cost(self, city: str) -> object:

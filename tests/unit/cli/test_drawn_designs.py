@@ -133,6 +133,7 @@ def test_commands_repeat_each_cell_and_the_order_changes_only_the_columns(pair, 
     )
 
 
+@pytest.mark.acceptance
 def test_a_design_ties_with_itself_in_every_row(pair):
     comparison = compared(pair[0], replace(pair[0], label="again"), faults=[OWN_FAULT])
     assert [row.question for row in comparison.rows] == list(Question)

@@ -186,6 +186,9 @@ class Memo:
                 f"every amount is from a full run. A search of {cities} chose each design's "
                 "worst outages; a worse one may exist"
             )
+        if comparison.uncounted_assets:
+            assets = join_with_and(first_few(comparison.uncounted_assets))
+            clauses.append(f"the amounts leave out losses in {assets}, for lack of a stated rate")
         return [sentences([text]) for text in (*clauses, *map(self._left_out, comparison.left_out))]
 
     def _attackers(self) -> str:

@@ -94,7 +94,7 @@ def largest() -> Comparison:
         Question.WORST_LATE: lambda n: WorstLoss((4 - n) * 111 * BILLION, 0),
         Question.FINALITY: lambda n: Finality(68_200 + n * 9_000),
     }
-    losses = [Loss(n * BILLION, 14 * BILLION, 75 * MINUTE_US, 0) for n in range(4)]
+    losses = [Loss(n * BILLION, 14 * BILLION, 75 * MINUTE_US) for n in range(4)]
     outages = tuple(
         SharedOutage(
             fault="",

@@ -41,9 +41,7 @@ from tests.unit.studies.designs.compared import (
 B_IS_SAFER = row(Question.FEWEST_TO_FORK, Institutions(2), Institutions(3))
 A_IS_FASTER = row(Question.FINALITY, Finality(60_000), Finality(90_000))
 TIE = row(Question.FINALITY, Finality(60_000), Finality(61_000))
-B_LOSES_MORE = SharedOutage(
-    fault="crash alder", cells=cells([Loss(0, 0, None, 0), Loss(5, 0, None, 0)])
-)
+B_LOSES_MORE = SharedOutage(fault="crash alder", cells=cells([Loss(0, 0, None), Loss(5, 0, None)]))
 
 
 @pytest.mark.parametrize(
@@ -100,7 +98,7 @@ def test_an_amount_is_also_in_dollars_if_it_has_a_rate(currency, answer):
 
 
 def test_an_outage_gives_both_what_fails_and_how_late_the_rest_is():
-    losses = [Loss(BILLION // 2, 2 * BILLION, 75 * MINUTE_US, 0), Loss(0, 0, None, 0)]
+    losses = [Loss(BILLION // 2, 2 * BILLION, 75 * MINUTE_US), Loss(0, 0, None)]
     memo = Memo(comparison(outages=(SharedOutage(fault="crash alder", cells=cells(losses)),)))
     harmed, unharmed = memo.outage_rows()[0].cells
     assert memo.losses.unit() == Answer("in billion PKR", "(million USD)")
@@ -158,6 +156,11 @@ def test_further_settings_are_named_with_their_party_and_value():
 def test_every_question_can_be_left_out_for_every_reason():
     left_out = tuple(LeftOut(tuple(Question), reason, ("B",), "{x}") for reason in Reason)
     assert len(set(Memo(comparison(left_out=left_out)).notes())) == len(Reason)
+
+
+def test_a_note_names_the_assets_that_the_amounts_leave_out():
+    (note,) = Memo(comparison(uncounted_assets=("GBP",))).notes()
+    assert note == "The amounts leave out losses in GBP, for lack of a stated rate."
 
 
 def test_each_cell_of_the_page_links_to_its_own_command():

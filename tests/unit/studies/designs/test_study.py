@@ -170,6 +170,17 @@ def test_standby_sites_shorten_the_halt_and_save_the_money():
 
 
 @pytest.mark.slow
+def test_a_harmed_asset_without_a_rate_is_named_since_the_amounts_leave_it_out():
+    market = MARKET + payments(("15:00", "birch", "alder", 30)).replace("EUR", "GBP")
+    pounds = ('genesis.currencies=["EUR","GBP"]', 'genesis.parties[2].balance=["90.00 GBP"]')
+    own = (*pounds, 'validators=[{id="a"},{id="b"},{id="c"},{id="d"}]')  # no attacks, no search
+    designs = design("A", *own, source=market), design("B", *own, source=market)
+    comparison = compared(*designs, faults=[BIRCH_IS_DOWN])
+    assert comparison.outages[-1].cells[0].value == Loss(0, 0, None)
+    assert comparison.uncounted_assets == ("GBP",)
+
+
+@pytest.mark.slow
 def test_designs_without_assets_still_get_the_length_of_a_halt_from_a_run():
     comparison = compared(
         design("four", source=NO_ASSETS),
