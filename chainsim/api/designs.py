@@ -25,7 +25,6 @@ from chainsim.studies.designs.design import Design
 from chainsim.studies.designs.memo.page import page_of
 from chainsim.studies.designs.memo.profiles import protocol_title
 from chainsim.studies.designs.memo.wording import Memo
-from chainsim.studies.designs.values import Reason
 from chainsim.studies.stress.outages.variants import Varied
 from chainsim.support.exit_codes import Refused, writing
 from chainsim.support.output_files import to_valid_unicode
@@ -108,7 +107,7 @@ def _joined_labels(dimensions: Sequence[Sequence[str]]) -> list[str]:
     """A distinct label for each combination, from the dimensions that have several choices."""
     labels, seen = [], Counter[str]()
     for words in product(*(choices for choices in dimensions if len(choices) > 1)):
-        label = ", ".join(words)
+        label = " + ".join(words)
         seen[label] += 1
         labels.append(label if seen[label] == 1 else f"{label} ({seen[label]})")
     return labels
@@ -121,13 +120,12 @@ def save_page(memo: Memo, target: Path | None) -> Path:
     same goes for an unfinished page whose ``target`` exists.
     """
     html = to_valid_unicode(page_of(memo))
-    is_unfinished = any(gap.reason is Reason.INTERRUPTED for gap in memo.comparison.left_out)
     name = f"designs-{sha256(html.encode()).hexdigest()[: run_folder.DIGEST_DIGITS]}.html"
     if target is None:
         target = run_folder.RUNS / name
         with writing(target.parent):
             target.parent.mkdir(parents=True, exist_ok=True)
-    elif is_unfinished and target.is_file():
+    elif memo.is_unfinished and target.is_file():
         target = target.with_name(name)
     write_output(target, DESIGNS_PAGE, html)
     return target

@@ -96,7 +96,9 @@ class DesignsView:
             self._print(Text("\nNo difference", "bold"))
             table = Table.grid(Column(min_width=self._heading_width + 1), Column(overflow="fold"))
             for row in ties:
-                answers = dict.fromkeys(cell.text for cell in row.cells)
+                answers = [cell.text for cell in row.cells]
+                if len(set(answers)) == 1:
+                    del answers[1:]
                 table.add_row(Text(row.brief), Text(f"  {' / '.join(answers)}"))
             self._print(table)
         if outages := memo.outage_rows():

@@ -26,7 +26,11 @@ from tests.unit.studies.designs.compared import largest
         (["a.toml", "a.toml"], {}, ["a", "a (2)"]),
         ([{"schema": 6}, SMALL], {}, ["design 1", "design 2"]),
         (["a", "b"], {"protocols": ["raft"], "labels": ["Old", "New"]}, ["Old", "New"]),
-        (["a", "b"], {"sizes": [4, 7]}, ["a, 4 seats", "a, 7 seats", "b, 4 seats", "b, 7 seats"]),
+        (
+            ["a", "b"],
+            {"sizes": [4, 7]},
+            ["a + 4 seats", "a + 7 seats", "b + 4 seats", "b + 7 seats"],
+        ),
         (["a"], {"varied": [("validators[0].city", ["west", "abu-dhabi"])]}, ["West", "Abu Dhabi"]),
         (["a"], {"varied": [("cpu.sign", ["1ms", "2s"])]}, ["sign 1 ms", "sign 2 s"]),
     ],
@@ -41,7 +45,7 @@ def test_each_design_has_the_common_settings_and_the_values_of_its_label():
         ["a"], print, Changes.of(["seed=9"]), protocols=["pbft", "raft"], sizes=[7], varied=varied
     )
     assert {design.label: design.changes for design in designs} == {
-        f"{name}, seed {seed}": Changes(
+        f"{name} + seed {seed}": Changes(
             Changes.of(["seed=9", f"seed={seed}"]).settings, name.lower(), 7
         )
         for name in ("PBFT", "Raft")
@@ -117,7 +121,7 @@ def test_ctrl_c_keeps_the_finished_rows_in_the_table_and_on_the_page(chainsim, s
     assert done.returncode == 130
     for text in (" ".join(done.stdout.split()), Path("memo.html").read_text("utf-8")):
         assert "is best at surviving absent institutions" in text
-        assert "because the comparison was interrupted" in text
+        assert "The comparison is unfinished." in text
 
 
 @pytest.mark.slow

@@ -121,7 +121,7 @@ def _seat_changes(first: Profile, design: Profile) -> list[str] | None:
     if removed:
         clauses.append(f"none for {join_with_and(removed)}")
     if clauses:
-        clauses[0] = f"{_seat_count(design)}: {clauses[0]}"
+        clauses[0] = f"with {_seat_count(design)}: {clauses[0]}"
     for seat in moved:
         place = city_name(seat.city) or "no stated city"
         clauses.append(f"{_name(design, seat.id)}'s server is in {place}")

@@ -92,11 +92,18 @@ class Memo:
     def __init__(self, comparison: Comparison, *, has_group: bool = False) -> None:
         self.comparison: Final = comparison
         self.labels: Final = [design.label for design in comparison.designs]
+        self.is_unfinished: Final = any(
+            left_out.reason is Reason.INTERRUPTED for left_out in comparison.left_out
+        )
         self._has_group: Final = has_group
         self._members: Final = "chosen members" if has_group else "private members"
 
     def headline(self) -> str:
         """Whether any design is the best in every row."""
+        warning = "The comparison is unfinished. " if self.is_unfinished else ""
+        return warning + self._overall_result()
+
+    def _overall_result(self) -> str:
         rows = (*self.question_rows(), *self.outage_rows())
         if not rows:
             return "No question could be answered for all designs."

@@ -116,7 +116,10 @@ def test_an_outage_gives_both_what_fails_and_how_late_the_rest_is():
         ({"protocol": "raft"}, "As A, but the protocol is Raft."),
         (
             {"seats": (*SEATS[1:], seat("birch", "east"))},
-            "As A, but 3 seats, 1 of them the state's: also Birch in East; none for Central Bank.",
+            (
+                "As A, but with 3 seats, 1 of them the state's: also Birch in East; "
+                "none for Central Bank."
+            ),
         ),
         ({"seats": (*SEATS[:2], seat("alder", "east"))}, "As A, but Alder's server is in East."),
         ({"seats": SEATS[::-1]}, "As A, but the seats are in another order."),
