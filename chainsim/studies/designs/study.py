@@ -42,6 +42,7 @@ from chainsim.studies.designs.values import (
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.city_losses import FIGURES, CityLoss
 from chainsim.studies.stress.worst_losses import run_worst_losses
+from chainsim.support.exit_codes import Refused
 from chainsim.support.stopping import checkpoint
 from scenarios.values.units import HOUR_US
 
@@ -81,6 +82,8 @@ class DesignStudy:
         for ``--fault``. ``group`` names the attackers, who are otherwise the private members.
         ``program`` is the first word of the printed commands."""
         assert len({design.label for design in designs}) == len(designs), "labels must differ"
+        if length_us <= 0:
+            raise Refused("an outage must last longer than 0 s; give --for a length like 2h")
         self._designs: Final = [LoadedDesign(design, program) for design in designs]
         self._length_us: Final = length_us
         self.profiles: Final = profiles_of(self._designs, group)

@@ -60,6 +60,7 @@ def test_each_design_has_the_common_settings_and_the_values_of_its_label():
         ("quick sandbox --validators 4,5,6", "this gives 6 designs"),
         ("quick quick --label A", "got 1 label for 2 designs"),
         ("quick quick --label A --label A", "a label of its own"),
+        ("quick quick --for 0s", "longer than 0 s"),
         ("quick quick -o memo.pdf", "format .html"),
         ("quick quick -o small.toml", "was not overwritten"),
         ("quick quick --fault crash v1", "a fault needs quotes"),
