@@ -12,7 +12,7 @@ most value settles after the close. The search has three steps:
 An estimate only decides what runs; every amount that a caller gets is from a full run.
 """
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property, partial
 from typing import Final
 
@@ -114,15 +114,9 @@ def run_worst_losses(
     designs: Sequence[CityLosses],
     forks: Forks[RunRow],
     on_row: Callable[[], None] = lambda: None,
-    *,
-    cities: Collection[str] = (),
 ) -> list[CityLoss]:
     """Return the worst losses of all designs, in order of time. Each of them is then in the
-    ``rows`` of every design that can meet it.
-
-    ``on_row`` is called after each full run. Each of the ``cities`` gets a loss in the result, even
-    if it is no design's worst.
-    """
+    ``rows`` of every design that can meet it. ``on_row`` is called after each full run."""
     # The first design lends its estimates to the others, so the caller's order must not matter.
     ordered = sorted(designs, key=lambda design: repr(design.scenario))
     searches = [_DesignSearch(design) for design in ordered]
@@ -132,7 +126,8 @@ def run_worst_losses(
     for design in ordered:
         design.begin(forks, min(earliest_us, design.latest_us), sorted(likely))
     while True:
-        shared = _shared_losses(searches, cities)
+        worst = {design.worst(figure) for design in ordered for figure in FIGURES}
+        shared = _by_time(filter(None, worst))
         wanted = [search.unconfirmed() for search in searches]
         # Other designs meet a loss only once it has proved to be a worst one.
         if not any(wanted):
@@ -171,21 +166,6 @@ def _returns_us(unserved: Iterable[Mapping[str, Spans]]) -> set[int]:
     """The times after a loss's start at which any party is served again."""
     all_spans = [spans for of_design in unserved for spans in of_design.values()]
     return {until_us for spans in all_spans for _, until_us in spans}
-
-
-def _shared_losses(searches: Sequence[_DesignSearch], cities: Collection[str]) -> list[CityLoss]:
-    """The worst losses so far, and the worst estimate of each of the ``cities`` that has none."""
-    worst = (search.design.worst(figure) for search in searches for figure in FIGURES)
-    losses = {loss for loss in worst if loss}
-    for city in set(cities) - {loss.city for loss in losses}:
-        ranked = []
-        for search in searches:
-            for loss in search.candidates:
-                if loss.city == city:
-                    ranked.append(([search.estimate(loss, figure) for figure in FIGURES], loss))
-        if ranked:
-            losses.add(max(ranked)[-1])
-    return _by_time(losses)
 
 
 def _by_time(losses: Iterable[CityLoss]) -> list[CityLoss]:

@@ -33,14 +33,14 @@ def loader(*settings):
     return lambda point: load(MARKET, (*own, *(setting.text for setting in point)))
 
 
-def searched(*settings_of_designs, cities=()):
+def searched(*settings_of_designs):
     """The shared losses, and each design."""
     with Forks(1, lambda: None) as forks, ExitStack() as stack:
         designs = [
             stack.enter_context(closing(CityLosses(loader(*settings), at(2))))
             for settings in settings_of_designs
         ]
-        return run_worst_losses(designs, forks, cities=cities), *designs
+        return run_worst_losses(designs, forks), *designs
 
 
 def costs(design, figure):
@@ -66,10 +66,9 @@ def test_nobody_returns_within_a_minute_of_a_days_end(start_us, returns_us, clea
 
 @pytest.mark.slow
 def test_each_design_meets_the_worst_losses_of_all_and_its_settings_repeat_them():
-    losses, plain, standby = searched((), [STANDBY], cities=["east"])
+    losses, plain, standby = searched((), [STANDBY])
     failing, late, last = (CityLoss("west", at(hours, -1)) for hours in (11, 15, 15 + 40 / 60))
-    assert [loss for loss in losses if loss.city != "east"] == [failing, late, last]
-    assert len(losses) == 4
+    assert losses == [failing, late, last]
     assert set(losses) == set(plain.rows) == set(standby.rows)
     assert costs(plain, "value_failed") == {failing: 70_00}
     assert costs(plain, "value_late") == {late: 34_00, last: 4_00}
