@@ -186,8 +186,8 @@ class StartChooser:
         """Return few starts among which one is likely to be the worst by each of the ``measures``.
 
         These are the worst by their sketches, and those that a sketch models poorly: before an
-        order, and before any other step that is more than a payment. Each start first goes through
-        ``move``, which lets the caller avoid some times.
+        order, before any other step that is more than a payment, and where cash runs short. Each
+        start first goes through ``move``, which lets the caller avoid some times.
         """
         absences = [absence.moved(move) for absence in self._absences(unserved)]
         tried = Tried(self._sketched(unserved, absences, measures), [])
@@ -201,7 +201,17 @@ class StartChooser:
                     starts_us.update(start.at_us for start in others)
                 else:
                     starts_us.update(self._uncertain_starts_us(others))
+            starts_us.update(self._short_of_cash_us(unserved, absence))
         return sorted(starts_us)
+
+    def _short_of_cash_us(self, unserved: Mapping[str, Spans], absence: _Absence) -> list[int]:
+        """Return the starts after which a payer lacks cash, within the budget. Only a reliable
+        sketch can tell which payments then fail, so it needs none of them."""
+        if self._sketch.is_reliable or not (self._affordable and self._sketch.reaches_end):
+            return []
+        starts = sorted({*absence.own, *absence.before_deadlines})
+        short = [start for start in starts if self._sketch.lacks_cash(unserved, start.at_us)]
+        return spread(short, self._affordable)
 
     def _sketched(
         self,

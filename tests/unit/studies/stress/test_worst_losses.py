@@ -104,3 +104,16 @@ def test_a_design_that_cannot_be_screened_has_the_same_worst_losses(monkeypatch)
     assert losses == [CityLoss("west", at(11, -1)), CityLoss("west", at(15, -1))]
     assert design.cost(losses[1], "value_late") == 34_00
     assert design.baseline_metrics["finality_p50"] > 0
+
+
+@pytest.mark.slow
+def test_a_failure_that_no_sketch_shows_is_found_where_cash_runs_short():
+    # If Alder's 50 EUR come late, Birch's payment waits, and Birch's own transfer takes the cash.
+    day = log(
+        ("10:01:00", "alder", "cedar", 100),
+        ("13:11:00", "alder", "birch", 50),
+        ("13:20:00", "birch", "cedar", 1050),
+        unqueued=[("13:41:00", "birch", "cedar", 50)],
+    )
+    _, design = searched(day)
+    assert costs(design, "value_failed") == {CityLoss("north", at(13 + 11 / 60, -1)): 1050_00}
