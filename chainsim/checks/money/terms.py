@@ -132,7 +132,8 @@ def record_day(series: Series, number: int, closed: Closed) -> date:
     return business_day(paid, -term(series, "record_days"), closed)
 
 
-def forgone_coupon_count(series: Series, due: date, closed: Closed) -> int:
+@lru_cache(maxsize=1 << 12)
+def forgone_coupon_count(series: Series, due: date, closed: ClosedDays) -> int:
     """The number of upcoming coupons that a buyer misses by settling ex-coupon on ``due``."""
     dates = periods(series)
     recorded = (
@@ -141,7 +142,7 @@ def forgone_coupon_count(series: Series, due: date, closed: Closed) -> int:
     return len(list(takewhile(lambda day: business_day(day, 1, closed) <= due, recorded)))
 
 
-def first_coupon(series: Series, due: date, closed: Closed) -> int:
+def first_coupon(series: Series, due: date, closed: ClosedDays) -> int:
     """The number of the first coupon that the buyer gets in a deal that is due on ``due``."""
     due = sorted((series.issue_date, due, series.maturity_date))[1]  # clamped to the series' life
     return bisect_right(periods(series), due) + forgone_coupon_count(series, due, closed)
@@ -269,6 +270,7 @@ def coupon_rate(series: Series, number: int) -> Fraction:
     return share
 
 
+@lru_cache(maxsize=1 << 12)
 def accrued(series: Series, day: date, skipped: int = 0) -> Fraction:
     """Interest accrued on ``day`` as a share of face value. It is negative if the buyer misses the
     next ``skipped`` coupons (ex-coupon)."""

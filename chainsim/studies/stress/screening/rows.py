@@ -56,7 +56,7 @@ MAX_KEPT: Final = 3
 MAX_REPLAYED: Final = 150
 """A market with at most this many planned transactions and accounts is *small*: running it again
 costs less than a fork. (The 71 transactions of ``sovereign-week`` take half as long as a fork.)"""
-ROWS_PER_FORK: Final = 16
+ROWS_PER_FORK: Final = 64
 """The number of a small market's rows that one child process computes; Ctrl-C loses them all."""
 
 
