@@ -98,9 +98,18 @@ def _source_labels(sources: Sequence[Source]) -> list[str]:
 
 def _value_labels(path: str, values: Sequence[str]) -> list[str]:
     """Words for the values of a setting. A mere quantity follows the setting's name."""
-    phrases = distinct_value_phrases(Settings(), path, [parse_value(value) for value in values])
-    is_bare = any(phrase[:1].isdecimal() or phrase in ("", "on", "off") for phrase in phrases)
-    return [f"{noun(path)} {phrase}" for phrase in phrases] if is_bare else phrases
+    parsed = [parse_value(value) for value in values]
+    phrases = distinct_value_phrases(Settings(), path, parsed)
+    if any(map(_is_quantity, parsed)):
+        return [f"{noun(path)} {phrase}" for phrase in phrases]
+    return phrases
+
+
+def _is_quantity(value: object) -> bool:
+    """Whether a value is a number, a switch, empty, or a number with a unit such as ``"5s"``."""
+    if isinstance(value, str):
+        return not value or value[0].isdecimal()
+    return not isinstance(value, list | dict)
 
 
 def _joined_labels(dimensions: Sequence[Sequence[str]]) -> list[str]:

@@ -133,10 +133,12 @@ def test_a_completed_day_mentions_what_a_freeze_blocked_on_that_day(run, at, rem
     ("issued", "paid", "cash"),
     [
         ("10 oz GOLD", "2.5 oz GOLD", []),
-        ("10.00 USD", "2.50 USD", ["12.50 USD"]),
+        ("10.00 USD", "2.50 USD", ["2.50 USD"]),
     ],
 )
-def test_a_minting_and_a_transfer_are_summed_only_as_two_settlements(run, issued, paid, cash):
+def test_a_minting_and_a_transfer_are_two_settlements_of_which_only_the_payment_has_a_value(
+    run, issued, paid, cash
+):
     text = market(f'{{ issue = "{issued}", to = "ash" }}', pay("5s", paid), faults="")
     row = re.search(r"settled 2 of 2[^|]*", told(run(text).summary))[0]
     assert re.findall(r"for ([\d.]+ \w+)", row) == cash

@@ -29,9 +29,7 @@ from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, seconds
 from chainsim.support.text.scales import scale_of, spoken
 from nodes.ledger.conventions.currencies import USD
-from scenarios.values.units import SECOND_US
-
-MINUTE_US: Final = 60 * SECOND_US
+from scenarios.values.units import MINUTE_US
 
 
 class QuestionWords(NamedTuple):

@@ -178,7 +178,7 @@ def test_the_users_text_stays_text_on_the_page():
     design = profile(text, title=text, names={"alder": text}, seats=(seat("alder", text),))
     gap = LeftOut((Question.DOWNTIME,), Reason.REFUSED, (text,), text)
     page = page_of(Memo(comparison(B_IS_SAFER, designs=(profile("A"), design), left_out=(gap,))))
-    assert "<b onclick" not in page
+    assert text not in page
     assert f"<dt>{text}</dt>" in html.unescape(page)
 
 
