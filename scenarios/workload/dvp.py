@@ -76,13 +76,15 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
         return (self.each - 1) * self.step
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        yield from sorted(self._steps(context), key=lambda item: item.at_us)
+        steps = sorted(self._steps(context), key=lambda item: item.at_us)
+        yield from (item for item in steps if item.at_us < context.duration_us)
 
-    def _can_finish(self, at_us: int, context: Context) -> bool:
-        """Whether a trade that begins at ``at_us`` can finish within the run. An earlier ``stop``
-        is the user's choice, and leaves out only the trades whose last step would never be sent."""
-        margin_us = max(self.step, _USUAL_STEP_US) if self.stop >= context.duration_us else 0
-        return at_us + self.last_step_us + margin_us < context.duration_us
+    def _may_begin(self, at_us: int, context: Context) -> bool:
+        """Whether a trade may begin at ``at_us``. Without an earlier ``stop``, which is the user's
+        choice, it must be able to finish within the run."""
+        if self.stop < context.duration_us:
+            return True
+        return at_us + self.last_step_us + max(self.step, _USUAL_STEP_US) < context.duration_us
 
     def _steps(self, context: Context) -> Iterator[Submission]:
         stream = context.stream("dvp")
@@ -92,7 +94,7 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
             terms = planner_after(context, len(context.workloads)).terms
         for count, at_us in enumerate(self.arrival_times(context), 1):
             # A trade that the end of the run cuts short would look like a failure.
-            if not self._can_finish(at_us, context):
+            if not self._may_begin(at_us, context):
                 return
             first = stream.below(len(self.between))
             # Any party but the seller.
@@ -173,7 +175,7 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         yield from context.series_problems("series", self.series, self.start)
         yield from self.period_problems(context)
-        if self.start < context.duration_us and not self._can_finish(self.start, context):
+        if self.start < context.duration_us and not self._may_begin(self.start, context):
             problem = "no trade can finish before the end of the run; lower step, or raise duration"
             yield ScenarioError("step", problem, only_new_runs=True)
         if len(self.between) < 2:

@@ -107,7 +107,7 @@ class TestDvp:
 
     def test_dvp_is_refused_if_no_trade_can_finish(self) -> None:
         with pytest.raises(ScenarioErrors, match="step: no trade can finish"):
-            load_text(BASE + TRADES + 'step = "40s"')
+            load_text(BASE + TRADES.replace('stop = "11s"', 'step = "40s"'))
 
     def test_dvp_plan_is_determined_by_the_seed(self) -> None:
         first, again = (load_text(BASE + TRADES, seed=seed) for seed in (7, 7))
