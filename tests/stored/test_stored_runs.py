@@ -337,6 +337,8 @@ def test_the_scenario_of_a_stored_run_gives_its_recorded_exit_code(
 ) -> None:
     for command in ("show", "validate"):
         done = chainsim(command, f"runs/{run}/scenario.toml")
+        if needed := re.search(r"imported only with --exec (\S+)", done.stderr):
+            done = chainsim(command, f"runs/{run}/scenario.toml", "--exec", needed[1])
         assert done.returncode == 0, done.stderr
     if run in ONLY_REPLAYED:
         return

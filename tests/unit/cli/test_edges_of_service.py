@@ -79,7 +79,8 @@ def test_the_first_election_is_no_outage(chainsim):
     assert not len(raft.outages)
     Path("edges.toml").write_text(TEXT)
     varied = chainsim("run", "edges.toml", "--protocol", "pbft,raft", "--jobs", "1", "--json")
-    assert json.dumps(json.loads(varied.stdout)).count('"uptime_ppm": 1000000') == 2
+    runs = json.loads(varied.stdout)["runs"]
+    assert [run["figures"]["uptime_ppm"] for run in runs] == [1_000_000] * 2
 
 
 @pytest.mark.parametrize(

@@ -247,7 +247,7 @@ def test_interrupted_shrinking_keeps_and_reports_only_failing_scenarios():
 @pytest.mark.slow
 def test_capacity_search_gives_its_bounds_when_the_time_is_up(chainsim, clock, monkeypatch):
     def slow_after_the_first(scenario, point, load):
-        clock[0] += HOUR_NS * (point != ("cpu.execute=1ms",))
+        clock[0] += HOUR_NS * (point[0].value != "1ms")
         return measure(scenario, point, load)
 
     monkeypatch.setattr("chainsim.studies.planning.capacity.trials.measure", slow_after_the_first)

@@ -144,7 +144,7 @@ LABELS = [
 FACTS = [
     (("scenario",), "other"),
     (("faults",), []),
-    (("service", "periods"), []),
+    (("service", "combined", "periods"), []),
     (("transactions", "final"), 99),
 ]
 
