@@ -132,7 +132,7 @@ class Guard:
         """Call a user's function. Each of its failures raises an ordinary ``Exception``, whose
         traceback ends in the user's line."""
         try:
-            return _with_ordinary_errors(self._call_timed, function, *arguments)
+            return _with_ordinary_errors(lambda: self._call_timed(function, *arguments))
         finally:
             self.__exit__()  # again, in case a signal interrupted ``__enter__`` or ``__exit__``
             stopping.raise_if_terminated()

@@ -69,7 +69,7 @@ class Walk:
         for method in methods.values():
             counts = method.counts
             boost = 2 if counts.refused > RARELY_ACCEPTED * counts.accepted else 1
-            self._weighted_methods += [method] * stream.pick((1, 4, 4, 12)) * boost
+            self._weighted_methods.extend([method] * stream.pick((1, 4, 4, 12)) * boost)
         self._jump_odds: Final = stream.pick((0, 3, 10, 25))
         self._order_odds: Final = stream.pick((0, 0, 4, 12))
         self._fixing_odds: Final = stream.pick((0, 0, 2, 8))
