@@ -26,7 +26,7 @@ PROTOCOL_PATH: Final = "consensus.protocol"
 
 
 class Purpose(Flag):
-    """What a scenario is loaded for. A command can be typed into a live run, so these combine."""
+    """The purpose of loading a scenario. A live run can get typed commands, so these combine."""
 
     RUN = 0
     SWEEP = auto()

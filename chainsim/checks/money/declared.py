@@ -127,7 +127,7 @@ def _record_incomes(books: Books, security: Security, *, with_claims: bool) -> N
 
 
 class Owing(NamedTuple):
-    """What a declared payment has yet to pay one account, in minor units."""
+    """The part of a declared payment that one account has yet to get, in minor units."""
 
     account: str
     gross: int
@@ -168,7 +168,7 @@ class _Page(NamedTuple):
     shares: dict[str, int]
     """Account -> the cash of an income, or the units that a redemption takes."""
     total: int
-    """What the issuer pays."""
+    """The amount that the issuer pays."""
     is_last: bool
 
 

@@ -23,7 +23,7 @@ from nodes.ledger.values.records import Series
 
 
 class Repayment(NamedTuple):
-    """What a redemption pays for a minor unit of a series, in minor units of cash."""
+    """The amount that a redemption pays for a minor unit of a series, in minor units of cash."""
 
     price: Fraction
     interest: Fraction

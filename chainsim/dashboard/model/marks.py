@@ -1,4 +1,4 @@
-"""What a cell of a validator's timeline (its *lane*) can show."""
+"""The marks that a cell of a validator's timeline (its *lane*) can show."""
 
 from enum import IntEnum, auto
 from typing import Final, NamedTuple

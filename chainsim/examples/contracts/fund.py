@@ -29,7 +29,7 @@ class Fund(Contract):
 
     @figure
     def net_asset_value(self) -> Money:
-        """What one share is worth."""
+        """The value of one share."""
         shares = self.supply(self.shares)
         if not shares:
             return self.first_price

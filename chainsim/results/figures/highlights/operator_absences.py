@@ -33,7 +33,7 @@ def awaited_absences(requests: Requests, table: SettlementTable) -> Iterator[Ope
 
 
 class _Waits:
-    """What waited for the central bank, whose client is ``client``, during one absence."""
+    """The business that waited for the central bank's ``client`` during one absence."""
 
     def __init__(
         self, absence: OperatorAbsence, client: str, requests: Requests, table: SettlementTable
