@@ -4,6 +4,7 @@ The search runs on a ledger without consensus, so what it *finds* is only a susp
 shrunk, saved as a scenario, and then *confirmed* by a full run of the saved text.
 """
 
+from collections import Counter
 from collections.abc import Sequence
 from hashlib import sha256
 from pathlib import Path
@@ -16,7 +17,7 @@ from chainsim.explore.calls.bench import ENDLESS_LOOP, Bench
 from chainsim.explore.calls.results import Gain, MethodCounts, RawFind
 from chainsim.explore.calls.search import search
 from chainsim.explore.calls.shrinking import shrink
-from chainsim.explore.calls.writing import scenario_text, steps_of, verb_of
+from chainsim.explore.calls.writing import own_steps_of, scenario_text, steps_of, verb_of
 from chainsim.explore.sweep.call_report import (
     CallFind,
     CallSearchReport,
@@ -24,7 +25,7 @@ from chainsim.explore.sweep.call_report import (
     StrangerGain,
 )
 from chainsim.explore.sweep.executors import default_jobs
-from chainsim.explore.sweep.outcome import BROKEN, Found, run_scenario
+from chainsim.explore.sweep.outcome import BROKEN, OTHERS, Found, run_scenario
 from chainsim.results.storage.run_folder import as_path_argument
 from chainsim.support.exit_codes import writing
 from chainsim.support.output_kinds import SHRUNK, sealed, write_output
@@ -38,8 +39,6 @@ from chainsim.support.stopping import (
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.schema import Scenario
 from scenarios.user_code.users_code import users_code
-from scenarios.workload.script import Script
-from scenarios.workload.verbs import Verbs
 
 SHARE_BEFORE_SEEDS: Final = 0.5
 """The largest share of ``--time`` that the searches get if seeds follow."""
@@ -113,11 +112,13 @@ def _shrunk(raw: RawFind) -> RawFind:
 def _save_and_confirm(raw: RawFind, plan: Plan, observer: Observer) -> CallFind:
     text = scenario_text(raw)
     file = as_path_argument(_save(text, raw.start.scenario.name, plan.out))
+    found: Sequence[Found] = ()
     failure: Found | None = None
     try:
         scenario = load_text(text, file)
         with grace_period():
-            failure = _failure_in_full_run(scenario, raw)
+            found = run_scenario(scenario, memoise=True).found
+        failure = _repetition_of(raw, found)
         detail = (
             failure.detail if failure else "a full run of these steps doesn't show that failure"
         )
@@ -127,23 +128,31 @@ def _save_and_confirm(raw: RawFind, plan: Plan, observer: Observer) -> CallFind:
         detail = f"its scenario is refused: {refusal.errors[0]}"
     except Abandoned:
         detail = "no time was left for a full run"
-    scripts = (load for load in raw.start.scenario.workload if isinstance(load, Verbs | Script))
     return CallFind(
         kind=raw.failure.kind,
         name=raw.failure.name,
-        own_steps=sum(len(script.steps) for script in scripts),
+        own_steps=own_steps_of(raw),
         steps=steps_of(raw),
         is_confirmed=failure is not None,
         detail=detail,
         file=file,
+        other_failures=_failures_beside(failure, found),
     )
 
 
-def _failure_in_full_run(scenario: Scenario, raw: RawFind) -> Found | None:
-    """Runs a find with consensus and all checks, and returns its failure if that repeats."""
+def _repetition_of(raw: RawFind, found: Sequence[Found]) -> Found | None:
+    """The failure of a run with consensus and all checks that repeats a find, if there is one."""
     check = BROKEN if raw.failure.kind == "exception" else Contracts.name
-    found = run_scenario(scenario, memoise=True).found
     return next((failure for failure in found if failure.check == check), None)
+
+
+def _failures_beside(shown: Found | None, found: Sequence[Found]) -> tuple[str, ...]:
+    """The first few failures of a run other than ``shown``, beginning with those of its check."""
+    texts = list(shown.others) if shown else []
+    for failure in found:
+        if failure is not shown:
+            texts += failure.detail, *failure.others
+    return tuple(texts[:OTHERS])
 
 
 def _save(text: str, name: str, out: Path) -> Path:
@@ -164,9 +173,14 @@ def _summary(name: str, counts: MethodCounts) -> MethodSummary:
         name=name,
         accepted=counts.accepted,
         refused=counts.refused,
-        commonest_refusal=max(sorted(counts.refusals), key=counts.refusals.__getitem__, default=""),
+        commonest_refusal=_commonest(counts.refusals),
         accepted_from=tuple(sorted(counts.accepted_by)),
+        commonest_ledger_refusal=_commonest(counts.ledger_refusals),
     )
+
+
+def _commonest(refusals: Counter[str]) -> str:
+    return max(sorted(refusals), key=refusals.__getitem__, default="")
 
 
 def _gain(gain: Gain) -> StrangerGain:

@@ -76,6 +76,8 @@ class Method:
         """Count the result of a call, and remember an accepted one."""
         if receipt.code != OK:
             self.counts.refusals[_reason_of(receipt)] += 1
+            if receipt.code != E_CONTRACT:
+                self.counts.ledger_refusals[receipt.code] += 1
             return
         self.counts.accepted_by[call.by] += 1
         if len(self._accepted) < MAX_REMEMBERED:

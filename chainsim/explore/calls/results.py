@@ -69,6 +69,8 @@ class MethodCounts(Struct):
     """The number of accepted calls, by their sender."""
     refusals: Counter[str] = field(default_factory=Counter)
     """The number of refused calls, by the contract's reason, or else by the ledger's code."""
+    ledger_refusals: Counter[str] = field(default_factory=Counter)
+    """Those of the ``refusals`` that came from the ledger, and not from a ``require``."""
 
     @property
     def accepted(self) -> int:
@@ -81,6 +83,7 @@ class MethodCounts(Struct):
     def add(self, other: MethodCounts) -> None:
         self.accepted_by.update(other.accepted_by)
         self.refusals.update(other.refusals)
+        self.ledger_refusals.update(other.ledger_refusals)
 
 
 class Gain(Struct, frozen=True):

@@ -6,7 +6,7 @@ which a find only has to extend.
 """
 
 from collections.abc import Container, Sequence
-from operator import attrgetter
+from operator import attrgetter, itemgetter
 from typing import Final
 
 from msgspec.structs import replace
@@ -25,7 +25,7 @@ from scenarios.workload.coupons import Coupons
 from scenarios.workload.days import Days
 from scenarios.workload.evidence import EvidenceDesk
 from scenarios.workload.market import Market
-from scenarios.workload.script import Script
+from scenarios.workload.script import Script, Step
 from scenarios.workload.steady import Steady
 from scenarios.workload.verbs import Verbs, surroundings_of
 
@@ -54,6 +54,24 @@ def scenario_until(start: Start, end_us: int) -> Scenario:
     for step in _own_steps(scenario):
         end_us = max(end_us, step.at_us + start.pace_us)
     return _without_idle_coupons(replace(scenario, duration=end_us))
+
+
+def stated_steps(start: Start) -> list[tuple[int, Verb | Step]]:
+    """The verbs and scripted transactions of a start with their planned times, earliest first."""
+    verbs = _first_steps_of_verbs(plan_of(start.scenario))
+    planned_us = {step.path: step.at_us for step in verbs}
+    timed: list[tuple[int, Verb | Step]] = []
+    for index, workload in enumerate(start.scenario.workload):
+        if isinstance(workload, Script):
+            timed += ((step.at, step) for step in workload.steps)
+        elif isinstance(workload, Verbs):
+            for number, verb in enumerate(workload.steps):
+                timed.append((planned_us.get(_path(index, number), verb.at or 0), verb))
+    return sorted(timed, key=itemgetter(0))
+
+
+def _path(workload: int, step: int) -> str:
+    return f"workload[{workload}].steps[{step}]"
 
 
 def _without_faults_and_loads(scenario: Scenario) -> Scenario:
@@ -149,7 +167,7 @@ def _with_only_verbs(scenario: Scenario, paths: Container[str]) -> Scenario:
             workloads.append(workload)
             continue
         steps = enumerate(workload.steps)
-        if kept := [verb for n, verb in steps if f"workload[{index}].steps[{n}]" in paths]:
+        if kept := [verb for n, verb in steps if _path(index, n) in paths]:
             workloads.append(replace(workload, steps=tuple(map(_as_prelude, kept))))
     return with_workloads(scenario, workloads)
 

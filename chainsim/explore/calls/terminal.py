@@ -4,7 +4,7 @@ The verdict comes first, then each *find* (steps that end in a failure). The tab
 stranger's gain follow. They judge nothing, but let an author notice a missing permission.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from rich.console import Group, RenderableType
@@ -17,6 +17,7 @@ from chainsim.explore.sweep.call_report import (
     CallSearchReport,
     DrawnStep,
     MethodSummary,
+    OwnStep,
     StrangerGain,
 )
 from chainsim.report.terminal.layout import borderless_table
@@ -25,6 +26,8 @@ from chainsim.support.text.quantities import plural, seconds
 from scenarios.support import shell
 
 PARTIES_SHOWN: Final = 3
+SENDERS_SHOWN: Final = 12
+OWN_STEPS_SHOWN: Final = 10
 _INDENT: Final = (0, 0, 0, 2)
 
 
@@ -39,6 +42,8 @@ def render(title: str, search: CallSearchReport, program: str, flag: str = "") -
         parts.append(Text(command, no_wrap=True, overflow="ignore"))
     if search.calls:
         parts += Text(), Padding(_method_table(search), _INDENT, expand=False)
+        if search.methods:
+            parts.append(_indented(_senders_note(search.senders), "dim"))
     parts += (_indented(remark, "yellow") for remark in remarks(search))
     return Group(*parts)
 
@@ -77,9 +82,10 @@ def _gain_text(gain: StrangerGain) -> str:
 
 def find_text(find: CallFind) -> str:
     """A find in one line, without its steps."""
+    failures = "; also ".join((find.detail, *find.other_failures))
     if find.is_confirmed:
-        return f"{find.detail} ({find.file})"
-    return f"not confirmed: {find.name}; {find.detail} ({find.file})"
+        return f"{failures} ({find.file})"
+    return f"not confirmed: {find.name}; {failures} ({find.file})"
 
 
 def _find_lines(find: CallFind) -> Iterator[RenderableType]:
@@ -97,20 +103,36 @@ def _find_lines(find: CallFind) -> Iterator[RenderableType]:
         yield _indented("The scenario fails without further steps.")
     else:
         if find.own_steps:
-            yield _indented(f"After {find.own_steps:,} of the scenario's own steps:")
-        yield Padding(_step_table(find.steps), (0, 0, 0, 4), expand=False)
+            yield _indented(f"After {len(find.own_steps):,} of the scenario's own steps:")
+            yield _step_table(_own_step_rows(find.own_steps))
+            yield _indented("The search adds:")
+        yield _step_table(map(_drawn_step_row, find.steps))
     lead = "A full run confirms it: " if find.is_confirmed else "But "
     yield _indented(lead + find.detail)
+    for failure in find.other_failures:
+        yield _indented(f"Also {failure}")
 
 
-def _step_table(steps: Sequence[DrawnStep]) -> Table:
+def _own_step_rows(steps: Sequence[OwnStep]) -> Iterator[tuple[str, str]]:
+    """Of a long list, the last steps are shown, since the first usually only hand out assets."""
+    shown = steps[-OWN_STEPS_SHOWN:]
+    if hidden := len(steps) - len(shown):
+        yield "", f"({plural(hidden, 'earlier step')})"
+    for step in shown:
+        yield seconds(step.at_us), step.text
+
+
+def _drawn_step_row(step: DrawnStep) -> tuple[str, str]:
+    return seconds(step.at_us), " ".join(f"{key} {value}" for key, value in step.verb.items())
+
+
+def _step_table(rows: Iterable[tuple[str, str]]) -> RenderableType:
     table = borderless_table(">at", "step", header=False)
     table.columns[0].no_wrap = True
     table.columns[1].overflow = "fold"
-    for step in steps:
-        words = " ".join(f"{key} {value}" for key, value in step.verb.items())
-        table.add_row(seconds(step.at_us), Text(sanitise_text(words.removeprefix("call "))))
-    return table
+    for time, words in rows:
+        table.add_row(time, Text(sanitise_text(words.removeprefix("call "))))
+    return Padding(table, (0, 0, 0, 4), expand=False)
 
 
 def _method_table(search: CallSearchReport) -> Table:
@@ -125,10 +147,24 @@ def _method_table(search: CallSearchReport) -> Table:
             method.name,
             f"{method.accepted:,}",
             f"{method.refused:,}",
-            Text(sanitise_text(method.commonest_refusal)),
+            Text(_refusals_text(method)),
             _senders_text(method, search.senders),
         )
     return table
+
+
+def _refusals_text(method: MethodSummary) -> str:
+    """Most drawn calls fail at a ``require``, which would hide that the ledger refuses others."""
+    commonest = sanitise_text(method.commonest_refusal)
+    if method.commonest_ledger_refusal in ("", method.commonest_refusal):
+        return commonest
+    return f"{commonest}\nledger: {method.commonest_ledger_refusal}"
+
+
+def _senders_note(senders: Sequence[str]) -> str:
+    """Says who "all parties" are. They need not be those that the scenario lists."""
+    names = _first_names(senders, SENDERS_SHOWN)
+    return f"parties that called, including any that the scenario only implies: {names}"
 
 
 def _senders_text(method: MethodSummary, senders: Sequence[str]) -> str:
@@ -143,7 +179,12 @@ def _senders_text(method: MethodSummary, senders: Sequence[str]) -> str:
         return ", ".join(accepted)
     if len(others) <= PARTIES_SHOWN:
         return f"all but {', '.join(others)}"
-    return f"{', '.join(accepted[:PARTIES_SHOWN])} and {len(accepted) - PARTIES_SHOWN:,} more"
+    return _first_names(accepted, PARTIES_SHOWN)
+
+
+def _first_names(parties: Sequence[str], limit: int) -> str:
+    names = ", ".join(parties[:limit])
+    return f"{names} and {len(parties) - limit:,} more" if len(parties) > limit else names
 
 
 def _indented(text: str, style: str = "") -> RenderableType:

@@ -15,17 +15,33 @@ from chainsim.explore.calls.moves import (
     Transfer,
 )
 from chainsim.explore.calls.results import RawFind
-from chainsim.explore.calls.starts import scenario_until
-from chainsim.explore.sweep.call_report import DrawnStep
+from chainsim.explore.calls.starts import scenario_until, stated_steps
+from chainsim.explore.sweep.call_report import DrawnStep, OwnStep
 from nodes.ledger.contracts.money import Money
 from scenarios.loader import brief_toml
 from scenarios.syntax.toml_writer import Rows, to_toml
 from scenarios.values.units import SECOND_US, show_duration
 from scenarios.verbs.call_text import call_text
-from scenarios.verbs.spec import ANY_CODE
+from scenarios.verbs.spec import ANY_CODE, Verb
+from scenarios.workload.script import Step
 
 LAST_STEP_US: Final = 5 * SECOND_US
 """The least time that a run gets for its last step."""
+
+
+def own_steps_of(find: RawFind) -> tuple[OwnStep, ...]:
+    """The scenario's own steps up to a find's last move. A script may go on after that."""
+    timed = stated_steps(find.start)
+    if find.moves:
+        last_us = find.start.times_us(find.moves)[-1]
+        timed = [(at_us, step) for at_us, step in timed if at_us <= last_us]
+    return tuple(OwnStep(at_us, _step_text(step)) for at_us, step in timed)
+
+
+def _step_text(step: Verb | Step) -> str:
+    if isinstance(step, Step):
+        return f"{step.tx} by {step.from_}"
+    return f"{step} by {step.by}" if step.by else str(step)
 
 
 def steps_of(find: RawFind) -> tuple[DrawnStep, ...]:

@@ -10,6 +10,15 @@ import msgspec
 from chainsim.support.exit_codes import ExitCode, decisive_exit_code
 
 
+class OwnStep(msgspec.Struct, frozen=True):
+    """A verb or a scripted transaction of the user's scenario."""
+
+    at_us: int
+    """The time for which it is planned."""
+    text: str
+    """A short description, such as ``issue 5 USD to ann``."""
+
+
 class DrawnStep(msgspec.Struct, frozen=True):
     """A step that the search drew."""
 
@@ -26,16 +35,18 @@ class CallFind(msgspec.Struct, frozen=True, kw_only=True):
     """``exception``, ``invariant`` or ``lost-hold``."""
     name: str
     """The invariant, ``CONTRACT.lost-hold``, or the exception's type and line."""
-    own_steps: int
-    """The number of the scenario's own steps that come first."""
+    own_steps: tuple[OwnStep, ...]
+    """The scenario's own steps that lead to the failure, each with ``at_us`` and ``text``."""
     steps: tuple[DrawnStep, ...]
-    """The steps that follow them, each with ``at_us`` and the keys of its ``verb``."""
+    """The steps that the search drew, each with ``at_us`` and the keys of its ``verb``."""
     is_confirmed: bool
     """Whether a full run of ``file`` fails too."""
     detail: str
     """The failure of that run, or else why the find is not confirmed."""
     file: str
     """The saved scenario."""
+    other_failures: tuple[str, ...] = ()
+    """Up to three further failures of the full run."""
 
     @property
     def exit_code(self) -> ExitCode:
@@ -58,6 +69,8 @@ class MethodSummary(msgspec.Struct, frozen=True, kw_only=True):
     """The contract's reason or the ledger's code; empty if no call was refused."""
     accepted_from: tuple[str, ...]
     """The parties of which a call was accepted."""
+    commonest_ledger_refusal: str = ""
+    """The commonest code with which the ledger refused a call; empty if it refused none."""
 
 
 class StrangerGain(msgspec.Struct, frozen=True, kw_only=True):
@@ -81,7 +94,7 @@ class CallSearchReport(msgspec.Struct, frozen=True, kw_only=True):
     cut_short_by: Literal["time", "interrupt"] | None
     """``time`` or ``interrupt``, if ``--time`` or Ctrl-C ended the search."""
     senders: tuple[str, ...]
-    """The parties that made calls."""
+    """The parties that made calls, including any that the scenario only implies."""
     methods: tuple[MethodSummary, ...]
     """The calls of each method."""
     finds: tuple[CallFind, ...]

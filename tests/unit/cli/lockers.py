@@ -1,6 +1,6 @@
 """Small contracts for the search of calls: a right one, and variants with one flaw each."""
 
-from chainsim.contracts import Contract, Hold, Money, Table, call, invariant
+from chainsim.contracts import Contract, Hold, Money, PartyId, Table, call, invariant
 
 
 class Locker(Contract):
@@ -41,6 +41,31 @@ class Deaf(Locker):
     @invariant
     def is_covered(self) -> bool:
         return all(self.left(hold) for hold in self.holds)
+
+
+class Counting(Forgetful):
+    """Loses a hold and breaks an invariant in one call."""
+
+    locked = Table(bool)
+
+    @call
+    def lock(self, amount: Money) -> None:
+        super().lock(amount)
+        self.locked[self.sender] = True
+
+    @invariant
+    def has_each_hold(self) -> bool:
+        return len(self.locked) == len(self.holds)
+
+
+class Overdrawn(Locker):
+    """Pays more than a hold has, which the ledger refuses."""
+
+    @call
+    def give(self, to: PartyId) -> None:
+        self.require(self.sender in self.holds and to != self.sender, "nothing to give")
+        hold = self.holds[self.sender]
+        self.pay(hold, self.left(hold) * 2, to=to)
 
 
 class Open(Locker):

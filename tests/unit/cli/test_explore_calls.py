@@ -5,9 +5,11 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
+from rich.console import Console
 
 import chainsim as api
 from chainsim.api import call_search
+from chainsim.explore.calls import terminal
 from chainsim.explore.sweep.outcome import Outcome
 from chainsim.support import stopping
 from tests.unit.cli import lockers
@@ -37,6 +39,14 @@ def using(*classes: str) -> str:
 
 def searched(name: str, **options):
     return api.sweep("box.toml", [using(name)], **{"seeds": 0, "calls": 200} | options)
+
+
+def printed(search) -> str:
+    """The report on a search, with single spaces between its words."""
+    console = Console(width=200, color_system=None)
+    with console.capture() as capture:
+        console.print(terminal.render("box", search, "chainsim"))
+    return " ".join(capture.get().split())
 
 
 @pytest.mark.parametrize(
@@ -79,6 +89,49 @@ def test_the_search_alone_passes_only_if_a_call_was_accepted():
     assert (right.exit_code, right.report.call_search.calls, shut.exit_code) == (0, 200, 1)
     [knock] = shut.report.call_search.methods
     assert (knock.accepted, knock.refused, knock.commonest_refusal) == (0, 200, "closed")
+
+
+def test_the_table_shows_the_ledgers_refusal_beside_a_commoner_one_and_names_the_senders():
+    search = searched("Overdrawn", calls=400).report.call_search
+    methods = {method.name: method for method in search.methods}
+    give, unlock = methods["box.give"], methods["box.unlock"]
+    assert (give.commonest_refusal, give.commonest_ledger_refusal) == ("nothing to give", "E_FUNDS")
+    assert (unlock.commonest_refusal, unlock.commonest_ledger_refusal) == ("nothing is locked", "")
+    assert "ledger: E_FUNDS" in printed(search)
+    assert set(search.senders) > {"ann", "bob"}
+    assert f"the scenario only implies: {', '.join(search.senders)}" in printed(search)
+
+
+def test_a_find_shows_each_failure_of_its_full_run():
+    sweep = searched("Counting")
+    [find] = sweep.report.call_search.finds
+    [other] = find.other_failures
+    assert ("has_each_hold" in find.detail, "lost hold" in other) == (True, True)
+    assert other in printed(sweep.report.call_search)
+    assert other in sweep.failures[0]
+
+
+def test_a_find_lists_the_last_of_the_scenarios_own_steps_before_it_in_order_of_time():
+    payments = ", ".join(['{ at = "4s", pay = "1 USD", from = "ann", to = "bob" }'] * 9)
+    transfer = 'from = "bob", tx = "TRANSFER"'
+    transfer += ', body = { source = "bob/cash", target = "ann/cash", amount = "1 USD" }'
+    Path("box.toml").write_text(f"""{SCENARIO.replace('"5s"', '"60s"')}
+        [[workload]]
+        kind = "script"
+        steps = [{{ at = "5s", {transfer} }}, {{ at = "59s", {transfer} }}]
+        [[workload]]
+        kind = "verbs"
+        steps = [{payments}, {{ at = "50s", call = "box.lock(amount='1 USD')", by = "ann" }}]
+    """)
+    search = searched("Unchecked").report.call_search
+    [find] = search.finds
+    assert [step.text for step in find.own_steps] == [
+        "issue 90 USD to ann",
+        "issue 90 USD to bob",
+        *["pay 1 USD from ann to bob"] * 9,
+        "TRANSFER by bob",
+    ]
+    assert "own steps: (2 earlier steps) 4 s pay 1 USD from ann to bob" in printed(search)
 
 
 def test_a_strangers_gain_is_printed_within_80_columns_and_is_no_failure(chainsim):
