@@ -1,7 +1,7 @@
 """Prints the table of ``chainsim designs`` row by row, with a progress bar between the rows.
 
 The first rows are printed before the later answers are known, so the columns have fixed widths.
-Rows in which all designs tie are kept for the end, where each takes one line.
+Rows in which all designs tie are kept for the end.
 """
 
 from collections.abc import Callable, Sequence
@@ -93,16 +93,9 @@ class DesignsView:
         """Prints the ties, the shared outages, the notes, and which design is best at what."""
         memo = self._memo_so_far()
         if ties := [row for row in memo.question_rows() if row.is_tie]:
-            self._print(Text("\nNo difference", "bold"))
-            table = Table.grid(Column(min_width=self._heading_width + 1), Column(overflow="fold"))
-            for row in ties:
-                answers = [cell.text for cell in row.cells]
-                if len(set(answers)) == 1:
-                    del answers[1:]
-                table.add_row(Text(row.brief), Text(f"  {' / '.join(answers)}"))
-            self._print(table)
-        if outages := memo.outage_rows():
-            self._print(Text(f"\n{memo.outages_caption()}", "bold"))
+            self._print_ties(ties)
+        for caption, outages in memo.outage_tables():
+            self._print(Text(f"\n{caption}", "bold"))
             self._print_header(memo.losses.unit().text)
             for row in outages:
                 self._print_cells(row)
@@ -110,6 +103,23 @@ class DesignsView:
         self._print(Text(f"\n{memo.headline()}", "bold"))
         for labels, strength in memo.strengths():
             self._print(Text.assemble((labels, "bold"), f" {strength}"))
+
+    def _print_ties(self, ties: Sequence[TableRow]) -> None:
+        """Prints an answer that all designs share once, and the others in the designs' columns."""
+        self._print(Text("\nNo difference", "bold"))
+        table = Table.grid(Column(min_width=self._heading_width + 1), Column(overflow="fold"))
+        unlike = []
+        for row in ties:
+            if len({cell.text for cell in row.cells}) == 1:
+                table.add_row(Text(row.brief), Text(f"  {row.cells[0].text}"))
+            else:
+                unlike.append(row)
+        if table.row_count:
+            self._print(table)
+        if unlike:
+            self._print_header("")
+        for row in unlike:
+            self._print_cells(row)
 
     def _print_header(self, corner: str) -> None:
         self._print_line(corner, [(label, False) for label in self._labels], "bold")

@@ -166,6 +166,11 @@ class GoalResult(msgspec.Struct, frozen=True, kw_only=True):
     untried: Untried | None = None
 
     @property
+    def is_applicable(self) -> bool:
+        """Whether the goal exists in this market, and so counts in the total of goals."""
+        return self.answer is not Answer.NOT_APPLICABLE
+
+    @property
     def is_open(self) -> bool:
         """Whether the goal applies, and has not been ruled out."""
         return self.answer not in (Answer.NO, Answer.NOT_APPLICABLE)

@@ -135,7 +135,7 @@ class AttackWording:
         findings = self.findings
         if findings.remedy is None:  # only a protocol without Byzantine tolerance has no remedy
             return "Raft tolerates only crashes: one dishonest validator voids all guarantees."
-        goals = [row for row in findings.goals if row.answer is not Answer.NOT_APPLICABLE]
+        goals = [row for row in findings.goals if row.is_applicable]
         reached = sum(row.answer is Answer.YES for row in goals)
         undecided = sum(row.is_open for row in goals) - reached
         rest = f", maybe {undecided} more" if undecided else ""

@@ -12,7 +12,7 @@ from chainsim.studies.attack.demonstration import Conditions, demonstrate
 from chainsim.studies.attack.market import AttackedMarket, require_attackable
 from chainsim.studies.attack.members import resolve_node_ids
 from chainsim.studies.attack.plans import AttackPlan, Planner
-from chainsim.studies.attack.values import Aim, Answer, GoalResult
+from chainsim.studies.attack.values import Aim, Answer, GoalResult, Means
 from chainsim.studies.designs.design import LoadedDesign
 from chainsim.studies.designs.values import Cell, Chance, Finding, OpenAttacks, Question, Threat
 from chainsim.studies.planning.variation import RunRow
@@ -70,9 +70,12 @@ class DesignAttacks:
         if not all(goal in self._results for goal in goals):
             return None
         # What counts is whether an attack is ruled out. Under Raft none succeeds, as none is tried.
-        open_goals = [goal for goal in goals if self._results[goal].is_open]
+        results = [self._results[goal] for goal in goals]
+        open_goals = [result.goal for result in results if result.is_open]
         if question is Question.OPEN_ATTACKS:
-            return Cell(OpenAttacks(tuple(map(str, open_goals)), len(Aim)), self._command)
-        if any(self._results[goal].answer is Answer.YES for goal in open_goals):
-            return Cell(Threat(Chance.YES), self._command)
+            total = sum(result.is_applicable for result in results)
+            return Cell(OpenAttacks(tuple(map(str, open_goals)), total), self._command)
+        if reached := [result for result in results if result.answer is Answer.YES]:
+            is_by_minimum = all(result.means is Means.SMALLEST_SET for result in reached)
+            return Cell(Threat(Chance.YES, is_by_minimum), self._command)
         return Cell(Threat(Chance.POSSIBLY if open_goals else Chance.NO), self._command)

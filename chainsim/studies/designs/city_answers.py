@@ -1,7 +1,8 @@
 """Answers the questions on what the loss of a city costs, from the full runs of a search.
 
 Each design is searched for its own worst losses, since a remedy such as a standby site can do harm
-at another time. Every design then meets all of those, which are the *shared* losses.
+at another time. Every design then meets all of those, which are the *shared* losses. Where
+several cities tie for a design's worst loss, those in which the designs differ are shared too.
 """
 
 from collections.abc import Sequence
@@ -16,7 +17,7 @@ from chainsim.studies.designs.values import (
     SharedOutage,
     WorstLoss,
 )
-from chainsim.studies.stress.city_losses import CityLoss, CityLosses
+from chainsim.studies.stress.city_losses import FIGURES, CityLoss, CityLosses
 from chainsim.studies.stress.outages.planned import CITY
 from chainsim.support.text.moments import clock_of
 from scenarios.syntax.shorthands import city_key
@@ -48,6 +49,18 @@ class SearchedDesign:
             return Cell(WorstLoss(0, None), self.command(met[0]))
         options = ("--targets", "city", "--for", show_duration(self._length_us))
         return Cell(WorstLoss(0, None), self.design.command("stress", self.design.plain, options))
+
+
+def losses_to_show(designs: Sequence[SearchedDesign], losses: Sequence[CityLoss]) -> list[CityLoss]:
+    """Each design's worst losses, and those other ``losses`` in which the designs differ."""
+    worst = {design.losses.worst(figure) for design in designs for figure in FIGURES}
+
+    def separates_designs(loss: CityLoss) -> bool:
+        cells = with_least_loss_marked([design.cell(loss) for design in designs])
+        # A design without a cell differs too, as by having nothing in the city.
+        return not all(cell and cell.is_best for cell in cells)
+
+    return [loss for loss in losses if loss in worst or separates_designs(loss)]
 
 
 def shared_outage(

@@ -20,7 +20,7 @@ from chainsim.studies.attack.values import Aim
 from chainsim.studies.designs import seat_answers
 from chainsim.studies.designs.answer_table import AnswerTable
 from chainsim.studies.designs.attack_answers import DesignAttacks
-from chainsim.studies.designs.city_answers import SearchedDesign, shared_outage
+from chainsim.studies.designs.city_answers import SearchedDesign, losses_to_show, shared_outage
 from chainsim.studies.designs.design import Design, LoadedDesign
 from chainsim.studies.designs.profiles import profiles_of
 from chainsim.studies.designs.questions_left_out import (
@@ -29,6 +29,7 @@ from chainsim.studies.designs.questions_left_out import (
     leave_out_for_business,
     leave_out_for_seats,
 )
+from chainsim.studies.designs.ranking import TIE_PERCENT
 from chainsim.studies.designs.single_runs import FatalLosses, FaultlessRun, OwnOutage
 from chainsim.studies.designs.values import (
     Cell,
@@ -231,7 +232,8 @@ class DesignStudy:
             losses = [processes.enter_context(closing(each.losses)) for each in searched]
             if slow := [each.design.label for each in searched if each.losses.obstacle]:
                 on_slow(slow)
-            shared = run_worst_losses(losses, forks, self._advance)
+            found = run_worst_losses(losses, forks, self._advance, TIE_PERCENT)
+        shared = losses_to_show(searched, found)
         self._searched = {each.design: each for each in searched}
         self._shared_losses = shared
         for question, figure in zip(OF_MONEY, FIGURES, strict=True):

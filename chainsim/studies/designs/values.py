@@ -68,6 +68,8 @@ class Threat(msgspec.Struct, frozen=True, tag="threat"):
     """Whether the private members reach a goal."""
 
     chance: Chance
+    is_by_minimum: bool = False
+    """Whether they keep their seats because the ledger refuses to have fewer than four."""
 
 
 class OpenAttacks(msgspec.Struct, frozen=True, tag="open-attacks"):
@@ -75,6 +77,7 @@ class OpenAttacks(msgspec.Struct, frozen=True, tag="open-attacks"):
 
     goals: tuple[str, ...]
     total: int
+    """The number of goals that apply to the design; 0 if the attackers have no seat."""
 
 
 class CityHalt(msgspec.Struct, frozen=True):
@@ -161,7 +164,8 @@ class QuestionRow(msgspec.Struct, frozen=True):
 
 
 class SharedOutage(msgspec.Struct, frozen=True, kw_only=True):
-    """One outage that every design met: some design's worst loss of a city, or the user's own."""
+    """One outage that every design met: some design's worst loss of a city, a loss that ties with
+    such a one and in which the designs differ, or the user's own."""
 
     fault: str
     """The outage as the value of ``--fault``."""

@@ -100,10 +100,11 @@ class CityLosses:
         """A figure of a loss that has run in full, in the home currency."""
         return self.rows[loss].value(figure) or 0
 
-    def worst(self, figure: str) -> CityLoss | None:
-        """The full run with the largest figure; None if that is zero in all. Of equal ones, this is
-        the latest, since it ends longest after the close."""
-        harmful = [loss for loss in self.rows if self.cost(loss, figure)]
+    def worst(self, figure: str, city: str | None = None) -> CityLoss | None:
+        """The full run with the largest figure, in one city or in all; None if that is zero in all.
+        Of equal ones, this is the latest, since it ends longest after the close."""
+        losses = [loss for loss in self.rows if city in (None, loss.city)]
+        harmful = [loss for loss in losses if self.cost(loss, figure)]
         return max(
             harmful,
             key=lambda loss: (self.cost(loss, figure), loss.start_us, loss.city),

@@ -1,13 +1,15 @@
 """Finds the worst losses of a city in each of several designs, and runs them in all of them.
 
 The designs must have the same business. A loss is *worst* if the most value fails in it, or if the
-most value settles after the close. The search has three steps:
+most value settles after the close. The search has four steps:
 
 1. ``StartChooser.quick_starts`` picks a few starts for each city. They are kept clear of the close
    in every design, so that "late" never means by a second.
 2. *Screening* estimates their cost, without consensus. Designs share these estimates if they have
    the same cash and hours, and the loss cuts off the same parties for as long.
 3. The worst estimate runs in full. If it costs less there, the next one runs too.
+4. So does one loss of each other city that *ties* with the worst, by costing as much. Another
+   design may be immune to just that city's loss.
 
 An estimate only decides what runs; every amount that a caller gets is from a full run.
 """
@@ -40,8 +42,9 @@ _Estimates = dict[int, RunRow]
 class _DesignSearch:
     """The state of the search in one design."""
 
-    def __init__(self, design: CityLosses) -> None:
+    def __init__(self, design: CityLosses, tie_percent: int) -> None:
         self.design: Final = design
+        self._tie_percent: Final = tie_percent
         with gc_disabled():
             self.unserved: Final = {
                 city: unserved_periods(design.screening, design.fault(city))
@@ -109,26 +112,48 @@ class _DesignSearch:
                 wanted.add(max(ranked)[-1])
         return wanted
 
+    def tied(self) -> set[CityLoss]:
+        """For each figure, the worst loss, and one of each other city that ties with it."""
+        losses = (self._tie_in(city, figure) for city in self.design.cities for figure in FIGURES)
+        return set(filter(None, losses))
+
+    def _tie_in(self, city: str, figure: str) -> CityLoss | None:
+        """A loss of the city that ties with the design's worst: by a full run if there is such a
+        run, or else by its estimate."""
+        worst = self.design.worst(figure)
+        if worst is None:
+            return None
+        least = self.design.cost(worst, figure) * 100 / (100 + self._tie_percent)
+        known = self.design.worst(figure, city)
+        if known and self.design.cost(known, figure) >= least:
+            return known
+        waiting = self.candidates.keys() - self.design.rows.keys()
+        ranked = [(self.estimate(loss, figure), loss) for loss in waiting if loss.city == city]
+        return max(ranked)[1] if ranked and max(ranked)[0] >= least else None
+
 
 def run_worst_losses(
     designs: Sequence[CityLosses],
     forks: Forks[RunRow],
     on_row: Callable[[], None] = lambda: None,
+    tie_percent: int = 0,
 ) -> list[CityLoss]:
-    """Return the worst losses of all designs, in order of time. Each of them is then in the
-    ``rows`` of every design that can meet it. ``on_row`` is called after each full run."""
+    """Return the worst losses of all designs, and those that tie with them within ``tie_percent``,
+    in order of time. Each of them is then in the ``rows`` of every design that can meet it.
+    ``on_row`` is called after each full run."""
     # The first design lends its estimates to the others, so the caller's order must not matter.
     ordered = sorted(designs, key=lambda design: repr(design.scenario))
-    searches = [_DesignSearch(design) for design in ordered]
+    searches = [_DesignSearch(design, tie_percent) for design in ordered]
     _find_candidates(searches, forks)
     earliest_us = min(loss.start_us for search in searches for loss in search.candidates)
     likely = {loss for search in searches for loss in search.unconfirmed()}
     for design in ordered:
         design.begin(forks, min(earliest_us, design.latest_us), sorted(likely))
     while True:
-        worst = {design.worst(figure) for design in ordered for figure in FIGURES}
-        shared = _by_time(filter(None, worst))
+        shared = _by_time({loss for search in searches for loss in search.tied()})
         wanted = [search.unconfirmed() for search in searches]
+        if not any(wanted):
+            wanted = [search.tied() - search.design.rows.keys() for search in searches]
         # Other designs meet a loss only once it has proved to be a worst one.
         if not any(wanted):
             wanted = [set(filter(each.can_meet, shared)) - set(each.rows) for each in ordered]

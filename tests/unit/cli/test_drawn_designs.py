@@ -57,7 +57,8 @@ def check_seats(question, value, seats):
 def check_attack(question, value, goals):
     answers = {row["goal"]: row["answer"] for row in goals if row["answer"] not in ("no", "n/a")}
     if question is Question.OPEN_ATTACKS:
-        assert value == values.OpenAttacks(tuple(answers), len(goals))
+        total = sum(row["answer"] != "n/a" for row in goals)
+        assert value == values.OpenAttacks(tuple(answers), total)
     else:
         said = [answers[goal] for goal in GOALS[question] if goal in answers]
         assert value.chance == ("yes" if "yes" in said else "possibly" if said else "no")

@@ -4,7 +4,7 @@ A *seat* is a place in the validator set. The *private members* are the holders 
 the state; the user may name another *group* of attackers in their place.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
 from chainsim.report.wording.names import city_name
@@ -27,7 +27,7 @@ from chainsim.studies.designs.values import (
 )
 from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, seconds
-from chainsim.support.text.scales import scale_of, spoken
+from chainsim.support.text.scales import Scale, scale_of
 from nodes.ledger.conventions.currencies import USD
 from scenarios.values.units import MINUTE_US
 
@@ -82,11 +82,14 @@ QUESTIONS: Final = {
     ),
     Question.FATAL_CITIES: QuestionWords(
         "City whose loss stops it",
-        "Which city's loss stops it, and for how long?",
-        "surviving the loss of a city",
+        "Which city's loss stops the ledger, and for how long?",
+        "keeping the ledger running when a city is lost",
     ),
     Question.DOWNTIME: QuestionWords(
-        "Downtime a year", "How long is it down in a year?", "uptime", "expected, in opening hours"
+        "Downtime a year",
+        "How long is it down in a year?",
+        "limiting downtime",
+        "expected, in opening hours",
     ),
     Question.WORST_FAILED: QuestionWords(
         "Worst outage: fails",
@@ -113,8 +116,10 @@ class Answer(NamedTuple):
     detail: str = ""
 
 
-def answer_of(finding: Finding, design: Profile, currency: Currency | None) -> Answer:
-    """Words one design's answer to a question."""
+def answer_of(
+    finding: Finding, design: Profile, currency: Currency | None, row: Sequence[Finding] = ()
+) -> Answer:
+    """Words one design's answer to a question. All amounts of its ``row`` get the same scale."""
     match finding:
         case StateAlone():
             return Answer("yes" if finding.is_possible else "no")
@@ -122,19 +127,24 @@ def answer_of(finding: Finding, design: Profile, currency: Currency | None) -> A
             names = [design.names.get(id_, id_) for id_ in finding.example]
             example = f"such as {join_with_and(first_few(names))}" if names else ""
             return Answer(str(finding.count), example)
+        case Threat(is_by_minimum=True):
+            return Answer("the ledger's minimum of four seats does")
         case Threat():
             return Answer(finding.chance.value)
         case OpenAttacks():
-            return Answer(f"{len(finding.goals)} of {finding.total}")
+            return Answer(f"{len(finding.goals)} of {finding.total}" if finding.total else "none")
         case FatalCities():
             return Answer("; ".join(first_few(map(_city_halt, finding.halts))) or "none")
         case YearlyDowntime():
             return Answer(("at least " if finding.at_least else "") + length(finding.hours))
         case Finality():
             return Answer(("at least " if finding.at_least else "") + seconds(finding.median_us))
+        case WorstLoss(amount=0):
+            return Answer("nothing")
         case WorstLoss():
             assert currency is not None
-            return _amount(finding.amount, currency) if finding.amount else Answer("nothing")
+            largest = max(each.amount for each in (finding, *row) if isinstance(each, WorstLoss))
+            return _amount(finding.amount, largest, currency)
         case _:
             raise AssertionError(f"{finding} answers no question")
 
@@ -159,11 +169,18 @@ def _cents(minor: int, currency: Currency) -> int | None:
     return round(minor * 100 * 10**4 / minor_per_usd_e4)
 
 
-def _amount(minor: int, currency: Currency) -> Answer:
-    """An amount in the home currency, with its value in US dollars as the detail."""
-    text = spoken(minor, currency.code, decimals={currency.code: currency.decimals})
-    cents = _cents(minor, currency)
-    return Answer(text, "" if cents is None else spoken(cents, USD))
+def _scales(largest: int, currency: Currency) -> tuple[Scale, Scale | None]:
+    """The scales for amounts up to ``largest``, in the home currency and perhaps in US dollars."""
+    home = scale_of([largest], currency.code, "", {currency.code: currency.decimals})
+    cents = _cents(largest, currency)
+    return home, None if cents is None else scale_of([cents], USD)
+
+
+def _amount(minor: int, largest: int, currency: Currency) -> Answer:
+    """An amount in the scale of ``largest``, with its value in US dollars as the detail."""
+    home, dollars = _scales(largest, currency)
+    detail = f"{dollars.number(_cents(minor, currency) or 0)} {dollars.label}" if dollars else ""
+    return Answer(f"{home.number(minor)} {home.label}", detail)
 
 
 class LossWords:
@@ -171,12 +188,8 @@ class LossWords:
 
     def __init__(self, losses: Iterable[Loss], currency: Currency) -> None:
         largest = max((max(loss.failed, loss.late) for loss in losses), default=0)
-        cents = _cents(largest, currency)
         self._currency: Final = currency
-        self._home: Final = scale_of(
-            [largest], currency.code, "", {currency.code: currency.decimals}
-        )
-        self._dollars: Final = None if cents is None else scale_of([cents], USD)
+        self._home, self._dollars = _scales(largest, currency)
 
     def unit(self) -> Answer:
         """The header, such as "in billion PKR" with the detail "(million USD)"."""

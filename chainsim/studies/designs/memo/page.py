@@ -20,15 +20,17 @@ FONT_SIZES: Final = (12, 11.5, 11, 10.5, 10, 9.5, 9, 8.5, 8, 7.5)
 LETTER_WIDTH: Final = 0.5
 LINE_HEIGHT: Final = 1.38
 """The average width of a letter, and the height of a line, as multiples of the font's size."""
-FIXED_LINES: Final = 17
+FIXED_LINES: Final = 15
 """The headings, margins and standing notes of the template, in lines."""
+CAPTION_LINES: Final = 3
+"""The caption and the header of a table of outages."""
 ROW_PADDING_LINES: Final = 0.3
 
 
 def page_of(memo: Memo) -> str:
     """The HTML page."""
-    questions, outages = memo.question_rows(), memo.outage_rows()
-    rows = (*questions, *outages)
+    questions, outages = memo.question_rows(), memo.outage_tables()
+    rows = (*questions, *(row for _, table in outages for row in table))
     commands = (cell.command for row in rows for cell in row.cells)
     fitting = (size for size in FONT_SIZES if _height(memo, rows, size) <= SHEET_HEIGHT)
     templates = environment("chainsim.studies.designs.memo", "chainsim.studies.stress.page")
@@ -58,7 +60,7 @@ def _height(memo: Memo, rows: Sequence[TableRow], font_size: float) -> float:
 
     heading_percent = _heading_percent(len(memo.labels))
     cell_percent = (100 - heading_percent) / len(memo.labels)
-    total = float(FIXED_LINES)
+    total = float(FIXED_LINES + CAPTION_LINES * len(memo.outage_tables()) + lines(memo.protocols()))
     total += sum(lines(text) for text in (*map(" ".join, memo.strengths()), *memo.notes()))
     total += sum(max(lines(label, 25), lines(text, 70)) for label, text in memo.designs())
     for row in rows:

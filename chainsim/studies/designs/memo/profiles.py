@@ -134,7 +134,7 @@ def _seat_changes(first: Profile, design: Profile) -> list[str] | None:
 def _features(design: Profile) -> list[str]:
     """The clauses on a design's protocol, leaders and standby sites."""
     leaders = [_name(design, seat.id) for seat in design.seats if seat.may_lead]
-    who_leads = "all may lead"
+    who_leads = "any seat may lead"
     if len(leaders) < len(design.seats):
         who_leads = f"only {join_with_and(abridge_list(leaders, MAX_NAMED_SEATS))} may lead"
     standbys = "; ".join(first_few(_standbys(design))) or "no standby sites"

@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 from chainsim.report.wording.names import city_name
 from chainsim.report.wording.settlements.money import usd_rates
 from chainsim.studies.designs.memo.answers import QUESTIONS, Answer, LossWords, answer_of
+from chainsim.studies.designs.memo.explanations import open_attacks, protocol_sentences
 from chainsim.studies.designs.memo.profiles import descriptions
 from chainsim.studies.designs.ranking import strengths
 from chainsim.studies.designs.values import (
@@ -23,12 +24,15 @@ from chainsim.studies.designs.values import (
     QuestionRow,
     Reason,
     SharedOutage,
+    WorstLoss,
 )
 from chainsim.support.text.prose import collapse_spaces, first_few, join_with_and, sentences
 from chainsim.support.text.quantities import long_duration, plural
 from nodes.ledger.conventions.currencies import USD
 
 LEGEND: Final = "the best, within 5 %"
+MAX_CITY_ROWS: Final = 8
+"""The losses of a city for which a sheet has room: enough for two worst ones of four designs."""
 ATTACKS: Final = (
     Question.CAN_HALT,
     Question.CAN_BLOCK_FREEZE,
@@ -52,7 +56,10 @@ _REASONS: Final = {
     Reason.NO_ASSETS: "there are no assets in {designs}",
     Reason.NO_CITIES: "a node or a party has no city in {designs}",
     Reason.SHORT_DAYS: "days are shorter than 24 hours in {designs}",
-    Reason.NO_RELIABILITY: "no failure and repair times ([reliability]) are stated in {designs}",
+    Reason.NO_RELIABILITY: (
+        "it isn't stated how often servers fail and how long repairs take in {designs} "
+        "(a design's file can say so under [reliability])"
+    ),
     Reason.OTHER_RELIABILITY: "the designs assume different failure and repair times",
     Reason.OTHER_BUSINESS: "the designs have different business",
     Reason.NOTHING_FINAL: "no transaction became final in {designs}",
@@ -144,6 +151,10 @@ class Memo:
         """Each design's label and description."""
         return list(zip(self.labels, descriptions(self.comparison.designs), strict=True))
 
+    def protocols(self) -> str:
+        """Sentences on what the designs' protocols withstand."""
+        return " ".join(protocol_sentences(self.comparison.designs))
+
     def question_rows(self) -> list[TableRow]:
         return [self.question_row(row) for row in self.comparison.rows]
 
@@ -151,9 +162,10 @@ class Memo:
         words = QUESTIONS[row.question]
         brief = words.brief.format(members=self._members.capitalize())
         full = words.full.format(members=self._members)
+        findings = [cell.value for cell in row.cells]
         cells = []
         for cell, design in zip(row.cells, self.comparison.designs, strict=True):
-            answer = answer_of(cell.value, design, self.comparison.currency)
+            answer = answer_of(cell.value, design, self.comparison.currency, findings)
             cells.append(TableCell([answer], cell.command, cell.is_best and not row.is_tie))
         return TableRow(brief, full, words.hint, cells, row.is_tie)
 
@@ -176,10 +188,29 @@ class Memo:
         cells = (cell for outage in self.comparison.outages for cell in outage.cells)
         return LossWords([cell.value for cell in cells if cell], self.comparison.currency)
 
-    def outages_caption(self) -> str:
-        has_city = any(outage.city for outage in self.comparison.outages)
-        length = f": a city is lost for {long_duration(self.comparison.length_us)}"
-        return "The same outages in every design" + (length if has_city else "")
+    def outage_tables(self) -> list[tuple[str, list[TableRow]]]:
+        """The caption and the rows for the losses of a city, and for the user's own outages."""
+        of_cities: list[TableRow] = []
+        added: list[TableRow] = []
+        for index, row in enumerate(self.outage_rows()):
+            if not self.comparison.outages[index].city:
+                added.append(row)
+            elif index not in self._outages_without_room:
+                of_cities.append(row)
+        length = long_duration(self.comparison.length_us)
+        tables = (
+            (f"The same outages in every design: a city is lost for {length}", of_cities),
+            ("Added outages, the same in every design", added),
+        )
+        return [(caption, rows) for caption, rows in tables if rows]
+
+    @cached_property
+    def _outages_without_room(self) -> list[int]:
+        """The indices of the losses of a city beyond ``MAX_CITY_ROWS``; none is a worst one."""
+        findings = (cell.value for row in self.comparison.rows for cell in row.cells)
+        worst = {finding.outage for finding in findings if isinstance(finding, WorstLoss)}
+        indices = [index for index, outage in enumerate(self.comparison.outages) if outage.city]
+        return sorted(indices, key=lambda index: index not in worst)[MAX_CITY_ROWS:]
 
     def notes(self) -> list[str]:
         """Sentences on who attacked, how the outages were chosen, and what is left out."""
@@ -187,12 +218,18 @@ class Memo:
         clauses = []
         if any(row.question in ATTACKS for row in comparison.rows):
             clauses.append(self._attackers())
+        for row in comparison.rows:
+            if row.question is Question.OPEN_ATTACKS and (text := open_attacks(row, self.labels)):
+                clauses.append(text)
         if comparison.cities and comparison.outages:
             cities = join_with_and(first_few(map(city_name, comparison.cities)))
             clauses.append(
                 f"every amount is from a full run. A search of {cities} chose each design's "
                 "worst outages; a worse one may exist"
             )
+        if count := len(self._outages_without_room):
+            more = plural(count, "more outage")
+            clauses.append(f"there is no room for {more} in which the designs differ; see --json")
         if comparison.uncounted_assets:
             assets = join_with_and(first_few(comparison.uncounted_assets))
             clauses.append(f"the amounts leave out losses in {assets}, for lack of a stated rate")

@@ -2,6 +2,7 @@
 
 from datetime import datetime
 
+from chainsim.studies.attack.values import Aim
 from chainsim.studies.designs.ranking import with_best_marked
 from chainsim.studies.designs.values import (
     Cell,
@@ -86,8 +87,8 @@ def largest() -> Comparison:
         Question.FEWEST_TO_FORK: lambda n: Institutions(2 + n // 3, ("cb", "mof")),
         Question.CAN_HALT: lambda n: Threat(Chance.POSSIBLY if n else Chance.NO),
         Question.CAN_BLOCK_FREEZE: lambda n: Threat(Chance.YES if n % 2 else Chance.NO),
-        Question.CAN_BLOCK_REMOVAL: lambda _: Threat(Chance.NO),
-        Question.OPEN_ATTACKS: lambda n: OpenAttacks(("halt",) * n, 10),
+        Question.CAN_BLOCK_REMOVAL: lambda n: Threat(Chance.YES, is_by_minimum=n != 1),
+        Question.OPEN_ATTACKS: lambda n: OpenAttacks(tuple(Aim)[: 1 + 3 * n], 10),
         Question.FATAL_CITIES: lambda n: FatalCities((CityHalt("north", 95 * MINUTE_US, ""),) * n),
         Question.DOWNTIME: lambda n: YearlyDowntime(3.0 - n / 2),
         Question.WORST_FAILED: lambda n: WorstLoss((n + 1) * 111 * BILLION, 0),

@@ -5,6 +5,7 @@ import re
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from chainsim.api.designs import save_page
 from chainsim.studies.designs.memo.answers import Answer, answer_of
@@ -13,11 +14,14 @@ from chainsim.studies.designs.memo.profiles import descriptions
 from chainsim.studies.designs.memo.wording import Memo
 from chainsim.studies.designs.values import (
     Chance,
+    CityHalt,
     Currency,
+    FatalCities,
     Finality,
     Institutions,
     LeftOut,
     Loss,
+    OpenAttacks,
     Question,
     Reason,
     SharedOutage,
@@ -97,6 +101,60 @@ def test_an_amount_is_also_in_dollars_if_it_has_a_rate(currency, answer):
     assert answer_of(WorstLoss(4 * BILLION, 0), profile("A"), currency) == answer
 
 
+def test_the_amounts_of_a_row_share_one_scale():
+    amounts = (WorstLoss(amount, 0) for amount in (BILLION // 10, 4 * BILLION, 0))
+    (worded,) = Memo(comparison(row(Question.WORST_FAILED, *amounts))).question_rows()
+    assert [cell.answers for cell in worded.cells] == [
+        [Answer("0.10 billion PKR", "0.63 million USD")],
+        [Answer("4.00 billion PKR", "25.00 million USD")],
+        [Answer("nothing")],
+    ]
+
+
+def test_a_city_that_stops_no_ledger_is_no_claim_about_money():
+    halts = row(Question.FATAL_CITIES, FatalCities(()), FatalCities((CityHalt("north", 9, ""),)))
+    strength = "is best at keeping the ledger running when a city is lost."
+    assert Memo(comparison(halts)).strengths() == [("A", strength)]
+
+
+def test_a_cell_says_if_the_minimum_of_seats_blocks_a_removal():
+    removal = row(Question.CAN_BLOCK_REMOVAL, Threat(Chance.YES, True), Threat(Chance.YES))
+    (worded,) = Memo(comparison(removal)).question_rows()
+    texts = [cell.text for cell in worded.cells]
+    assert texts == ["the ledger's minimum of four seats does", "yes"]
+
+
+def test_a_note_names_each_open_attack_once():
+    few, more = OpenAttacks(("delay-freeze",), 8), OpenAttacks(("halt", "delay-freeze", "forge"), 8)
+    assert Memo(comparison(row(Question.OPEN_ATTACKS, few, more))).notes()[-1] == (
+        "The attacks not ruled out: in every design, to delay a freeze; "
+        "in B also to halt the ledger and steal by forgery."
+    )
+
+
+def test_the_page_explains_only_the_protocols_that_it_names():
+    page = page_of(Memo(comparison(designs=(profile("A"), profile("B", protocol="raft")))))
+    assert re.findall(r"(\w+) withstands", page) == ["PBFT", "Raft"]
+
+
+def test_an_added_outage_is_not_listed_as_the_loss_of_a_city():
+    compared = largest()
+    own = replace(compared.outages[0], fault="crash alder", city="", start=None)
+    of_cities, added = Memo(replace(compared, outages=(*compared.outages, own))).outage_tables()
+    assert (len(of_cities[1]), [each.brief for each in added[1]]) == (8, ["crash alder"])
+    assert "city" not in added[0]
+
+
+def test_the_worst_losses_keep_their_rows_if_more_cities_tie_than_fit():
+    loss = replace(largest().outages[0], cells=B_LOSES_MORE.cells)
+    outages = tuple(replace(loss, city=f"c{number}") for number in range(10))
+    worst = row(Question.WORST_FAILED, WorstLoss(0, None), WorstLoss(5, 9))
+    memo = Memo(comparison(worst, outages=outages))
+    ((_, rows),) = memo.outage_tables()
+    assert [int(each.brief[1]) for each in rows] == [*range(7), 9]
+    assert "no room for 2 more outages" in memo.notes()[-1]
+
+
 def test_an_outage_gives_both_what_fails_and_how_late_the_rest_is():
     losses = [Loss(BILLION // 2, 2 * BILLION, 75 * MINUTE_US), Loss(0, 0, None)]
     memo = Memo(comparison(outages=(SharedOutage(fault="crash alder", cells=cells(losses)),)))
@@ -122,6 +180,10 @@ def test_an_outage_gives_both_what_fails_and_how_late_the_rest_is():
             ),
         ),
         ({"seats": (*SEATS[:2], seat("alder", "east"))}, "As A, but Alder's server is in East."),
+        (
+            {"standbys": (standby("alder", "Viña del Mar"),)},
+            "As A, but Alder's server has a standby site in Viña del Mar after 20 min.",
+        ),
         ({"seats": SEATS[::-1]}, "As A, but the seats are in another order."),
         (
             {"seats": (*SEATS[:2], seat("alder", "new-south", may_lead=False))},
@@ -131,7 +193,7 @@ def test_an_outage_gives_both_what_fails_and_how_late_the_rest_is():
             {"seats": (*SEATS[:2], seat("alder", "new-south", owner="birch"))},
             (
                 "3 seats, 2 of them the state's: Central Bank and Ministry of Finance in North, "
-                "Alder (owned by Birch) in New South; the protocol is PBFT; all may lead; "
+                "Alder (owned by Birch) in New South; the protocol is PBFT; any seat may lead; "
                 "no standby sites."
             ),
         ),

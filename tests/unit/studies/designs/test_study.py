@@ -143,6 +143,34 @@ def test_attacks_that_raft_leaves_untried_count_and_a_design_of_the_state_alone_
 
 
 @pytest.mark.slow
+def test_attacks_count_only_goals_that_apply_and_tell_when_four_seats_must_remain():
+    four, five = design("four", seats("cb", "cb", "")), design("five", seats("cb", "cb", "", ""))
+    comparison = until(Question.OPEN_ATTACKS, four, five)
+    assert [each.total for each in answers(comparison, Question.OPEN_ATTACKS)] == [8, 8]
+    removal = answers(comparison, Question.CAN_BLOCK_REMOVAL)
+    assert removal == [Threat(Chance.YES, is_by_minimum=True), Threat(Chance.YES)]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("other", "late"),
+    [
+        ("validators[1].city=west", {"north": [30_00, 0], "south": [30_00, 30_00]}),
+        ("name=same", {"south": [30_00, 30_00]}),
+    ],
+)
+def test_a_city_that_ties_for_the_worst_loss_is_shown_if_the_designs_differ_in_it(other, late):
+    # The payer is in the south, and the north has two of the first design's four seats.
+    market = MARKET + payments(("15:00", "birch", "alder", 30))
+    quick = "validators[3].owner=cb", "reliability.validator.mttr=1h"  # no attacks, no downtime
+    comparison = compared(
+        design("A", quick[0], source=market), design("B", *quick, other, source=market)
+    )
+    outages = comparison.outages
+    assert {each.city: [cell.value.late for cell in each.cells] for each in outages} == late
+
+
+@pytest.mark.slow
 def test_standby_sites_shorten_the_halt_and_save_the_money():
     sites = [
         setting(f"{holder}.standby", SITE) for holder in ("validators[1]", "genesis.parties[2]")
