@@ -104,7 +104,7 @@ QUESTIONS: Final = {
         "the worst found",
     ),
     Question.FINALITY: QuestionWords(
-        "Median finality", "How soon is a payment final?", "speed", "median, without faults"
+        "Median finality", "How soon is a request final?", "speed", "median, without faults"
     ),
 }
 

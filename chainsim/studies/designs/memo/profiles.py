@@ -47,6 +47,7 @@ def descriptions(designs: Sequence[Profile]) -> list[str]:
             texts.append("; ".join(_abridged(clauses, len(own_settings))) + ".")
             continue
         changes += [clause for clause in _features(design) if clause not in _features(first)]
+        changes += _lost_standbys(first, design)
         changed = [
             clause
             for path, clause in own_settings.items()
@@ -119,7 +120,7 @@ def _seat_changes(first: Profile, design: Profile) -> list[str] | None:
     if added:
         clauses.append(f"also {_holders_by_city(design, added)}")
     if removed:
-        clauses.append(f"none for {join_with_and(removed)}")
+        clauses.append(f"no seat for {join_with_and(removed)}")
     if clauses:
         clauses[0] = f"with {_seat_count(design)}: {clauses[0]}"
     for seat in moved:
@@ -139,6 +140,15 @@ def _features(design: Profile) -> list[str]:
         who_leads = f"only {join_with_and(abridge_list(leaders, MAX_NAMED_SEATS))} may lead"
     standbys = "; ".join(first_few(_standbys(design))) or "no standby sites"
     return [f"the protocol is {protocol_title(design.protocol)}", who_leads, standbys]
+
+
+def _lost_standbys(first: Profile, design: Profile) -> list[str]:
+    """A clause on the parties that have a standby site only in the ``first`` design. It is needless
+    if ``design`` has none at all, since its features say so."""
+    kept = {party_of(site.holder) for site in design.standbys}
+    before = dict.fromkeys(party_of(site.holder) for site in first.standbys)
+    lost = [_name(first, party) for party in before if party not in kept]
+    return [f"no standby site for {join_with_and(first_few(lost))}"] if kept and lost else []
 
 
 def _standbys(design: Profile) -> Iterator[str]:

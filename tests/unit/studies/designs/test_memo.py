@@ -176,7 +176,7 @@ def test_an_outage_gives_both_what_fails_and_how_late_the_rest_is():
             {"seats": (*SEATS[1:], seat("birch", "east"))},
             (
                 "As A, but with 3 seats, 1 of them the state's: also Birch in East; "
-                "none for Central Bank."
+                "no seat for Central Bank."
             ),
         ),
         ({"seats": (*SEATS[:2], seat("alder", "east"))}, "As A, but Alder's server is in East."),
@@ -208,6 +208,12 @@ def test_an_outage_gives_both_what_fails_and_how_late_the_rest_is():
 )
 def test_a_later_design_is_described_by_how_it_differs_from_the_first(fields, text):
     assert descriptions([profile("A"), profile("B", **fields)])[1] == text
+
+
+def test_a_standby_site_that_a_later_design_lacks_is_named():
+    first = profile("A", standbys=(standby("cb"), standby("alder")))
+    second = profile("B", standbys=(standby("alder"),))
+    assert descriptions([first, second])[1].endswith("; no standby site for Central Bank.")
 
 
 def test_further_settings_are_named_with_their_party_and_value():
