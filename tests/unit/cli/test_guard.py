@@ -231,10 +231,11 @@ def test_a_stored_run_in_python_imports_none_of_its_code(chainsim, kind) -> None
     Path("imported").unlink()
     del sys.modules["u_own"]
     run = api.open_run()
+    arguments = {"balance": ["dealer-a"], "contract": ["own"]}
     for name in ("__repr__", "_repr_html_", *(name for name in dir(run) if name[0] != "_")):
         with suppress(api.Refused, AssertionError):  # not every run has every table, or passes
-            value = partial(run.balance, "dealer-a") if name == "balance" else getattr(run, name)
-            repr(value() if callable(value) else value)
+            value = getattr(run, name)
+            repr(value(*arguments.get(name, ())) if callable(value) else value)
         assert not Path("imported").exists(), name
 
 
