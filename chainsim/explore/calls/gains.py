@@ -53,7 +53,7 @@ def with_fewest_calls(gain: Gain, scene: Scene) -> Gain:
 
 
 def _gained_by(calls: Sequence[Move], gain: Gain, scene: Scene) -> tuple[Money, ...]:
-    """What the stranger of ``gain`` gets from other calls after the same earlier moves."""
+    """The amounts that the stranger of ``gain`` gets from other calls after the same moves."""
     bench, takings = scene.bench, Takings(scene, gain.party)
     moves = (*gain.before, *calls)
     amounts: tuple[Money, ...] = ()

@@ -1,4 +1,4 @@
-"""What the search of calls gives back: its finds, its counts, and a stranger's gain.
+"""The results of the search of calls: its finds, its counts, and a stranger's gain.
 
 A *start* is a point along the scenario's own steps, and a *move* is a step that the search drew.
 """
@@ -63,7 +63,7 @@ class Played(Struct, frozen=True):
 
 
 class MethodCounts(Struct):
-    """What became of the calls of one method."""
+    """The outcomes of the calls of one method."""
 
     accepted_by: Counter[str] = field(default_factory=Counter)
     """The number of accepted calls, by their sender."""

@@ -1,4 +1,4 @@
-"""What the search knows of the parties, assets and rows on a bench, in order to draw moves.
+"""The parties, assets and rows on a bench, from which the search draws its moves.
 
 Each move has a *focus*: one row of a table, from which it is likely to take its key, its sender and
 its amounts together. Values that are drawn apart would rarely fit each other.

@@ -75,7 +75,7 @@ class AnswerTable:
         return tuple(self._rows[question] for question in Question if question in self._rows)
 
     def left_out(self, unfinished_faults: Sequence[str]) -> tuple[LeftOut, ...]:
-        """What is left out. Whatever is still open counts as interrupted."""
+        """The questions that are left out. Any that is still open counts as interrupted."""
         questions = tuple(filter(self.is_open, Question))
         if not questions and not unfinished_faults:
             return tuple(self._left_out)

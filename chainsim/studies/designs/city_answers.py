@@ -36,7 +36,7 @@ class SearchedDesign:
         return self.design.command("run", self.design.changed(self.losses.settings(loss)))
 
     def cell(self, loss: CityLoss) -> Cell[Loss] | None:
-        """What a loss cost; None if the design can't meet it."""
+        """The cost of a loss; None if the design can't meet it."""
         row = self.losses.rows.get(loss)
         return Cell(loss_of(row), self.command(loss)) if row else None
 

@@ -40,7 +40,7 @@ class QuestionWords(NamedTuple):
     full: str
     """The heading of its row on the page."""
     strength: str
-    """What the design with the best answer "is best at"."""
+    """The words that follow "is best at" for the design with the best answer."""
     hint: str = ""
 
 

@@ -50,7 +50,7 @@ _SUBJECTS: Final = {
     Question.WORST_LATE: "late money",
     Question.FINALITY: "speed",
 }
-"""What a note calls each question that is left out."""
+"""The name of each question in a note that says why it is left out."""
 _REASONS: Final = {
     Reason.NO_STATE: "no seat has a role of the state in {designs}",
     Reason.NO_ASSETS: "there are no assets in {designs}",
