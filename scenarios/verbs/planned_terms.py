@@ -27,7 +27,8 @@ from nodes.ledger.instruments.quotes import PriceE4, PriceQuote, cost_of, price_
 from nodes.ledger.outcomes.current_prices import has_open_terms, priced_name
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import CENTRAL_BANK, Series
-from scenarios.values.units import UnitError, is_price_change, ten_thousandths
+from scenarios.values.quotes import rounded_e4
+from scenarios.values.units import UnitError, is_price_change
 from scenarios.verbs.fixings import Fixings
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import authority
@@ -195,7 +196,7 @@ class PlannedTerms:
                 timeline.note_change(moment)
         if is_drafted and minted and verb.price is not None and not isinstance(verb.price, str):
             due_us = max(due.at_us, surroundings.first_issue_us)
-            self.fixings.note(minted, due_us, ten_thousandths(verb.price), is_drafted=True)
+            self.fixings.note(minted, due_us, rounded_e4(verb.price), is_drafted=True)
 
     def replace_drafts(self, drafts: Iterable[DueVerb]) -> None:
         """Take account of verbs that are still to be planned, in place of an earlier call's."""

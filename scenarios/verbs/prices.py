@@ -19,7 +19,8 @@ from nodes.ledger.instruments.pricing import LOWEST_YIELD, UNIT_E4, round_half_u
 from nodes.ledger.instruments.quotes import PriceE4, PriceQuote, price_on
 from nodes.ledger.transactions import PriceFixing
 from nodes.ledger.values.records import MAX_RATE_E4, Series
-from scenarios.values.units import UnitError, in_dollars, is_price_change, ten_thousandths
+from scenarios.values.quotes import rounded_e4, rounded_price_e4
+from scenarios.values.units import UnitError, in_dollars, is_price_change
 from scenarios.verbs.spec import Verb, VerbError
 
 PAR: Final = Decimal(100)
@@ -30,9 +31,9 @@ MAX_COMMODITY_PRICE: Final = 10**9
 
 
 def in_e4(value: Decimal, field: str, above: int, at_most: int, noun: str = "") -> int:
-    """Convert the value of a verb's field to ten-thousandths, and check its range."""
+    """Round the value of a verb's field to ten-thousandths, and check its range."""
     try:
-        value_e4 = ten_thousandths(value)
+        value_e4 = rounded_price_e4(value) if above == 0 else rounded_e4(value)
     except UnitError as error:
         raise VerbError(field, str(error)) from None
     if not above < value <= at_most:
