@@ -202,17 +202,17 @@ def balances(database: Database, **columns: object) -> dict[tuple[str, str, str]
 
 def net_minted(database: Database, asset: str) -> int:
     """The amount of an asset that all blocks have created, less what they have destroyed."""
-    return sum(change for _, minted, change, _ in supply_changes(database) if minted == asset)
+    return sum(dict(minted).get(asset, 0) for _, minted, _ in minting_receipts(database))
 
 
-def supply_changes(database: Database) -> Iterator[tuple[int, str, int, str]]:
-    """Yields the height, asset and amount of each mint and burn, with its receipt's JSON data."""
+def minting_receipts(database: Database) -> Iterator[tuple[int, list[tuple[str, int]], str]]:
+    """Yields the height, the changes of supply by asset, and the JSON data of each receipt that
+    mints or burns."""
     query = (
         "SELECT height, minted, data FROM receipts WHERE minted != '[]' ORDER BY height, position"
     )
     for height, minted, data in database.select(query):
-        for asset, change in msgspec.json.decode(minted):
-            yield height, asset, change, data
+        yield height, [(asset, change) for asset, change in msgspec.json.decode(minted)], data
 
 
 def _select_receipts(database: Database, condition: str, *values: object) -> list[ReceiptRow]:

@@ -4,6 +4,7 @@ import json
 
 import msgspec
 
+from chainsim.chain.browse.gains import Gain
 from chainsim.chain.browse.programme import Programme, Token
 from chainsim.chain.browse.programme_history import CapPeak, ValuePeak
 from chainsim.chain.browse.statement_values import DealLine, Statement
@@ -74,6 +75,7 @@ SHOW = {
     "The programme": Programme,
     "cap_peak": CapPeak,
     "value_peak": ValuePeak,
+    "gains": Gain,
     "tokens": Token,
     "value": TokenValue,
     "backing": Backing,

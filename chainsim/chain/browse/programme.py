@@ -15,6 +15,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.chain import lookup
+from chainsim.chain.browse.gains import Gain
 from chainsim.chain.browse.holder_limits import holder_limits_in, stored_history
 from chainsim.chain.browse.programme_history import (
     CapPeak,
@@ -127,6 +128,8 @@ class Programme(Shown, frozen=True, kw_only=True):
     outside: tuple[str, ...] = ()
     """The series of the instrument ``token`` or of a private issuer. They count neither towards the
     cap, nor in ``market_value`` and ``value_peak``."""
+    gains: tuple[Gain, ...] = ()
+    """The holders' gains and losses, for each token that has any; empty if blocks are missing."""
 
     @property
     def counted_values(self) -> list[TokenValue]:
@@ -198,6 +201,7 @@ def programme_of(
         custody=custody_in(state),
         cap_peak=by_day.cap_use.peak if by_day and by_day.cap_use else None,
         outside=tuple(sorted(state.genesis.outside_programme)),
+        gains=by_day.gains() if by_day else (),
     )
     if by_day is None or by_day.market_value is None:
         return programme

@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import msgspec
 
 from chainsim.chain import lookup
+from chainsim.chain.browse.gains import Gain, TokenPosting, gains_of
 from chainsim.chain.browse.reserves import stock_changes
 from chainsim.chain.browse.token_values import dollars, price_of, yield_of
 from chainsim.chain.browse.values import Amount
@@ -33,7 +34,7 @@ from chainsim.results.tables.settlements.cap_use import share_ppm_up
 from chainsim.results.tables.settlements.market_value import MarketValues, Total, ValuedBlock
 from chainsim.results.values.reserves import backing_of
 from chainsim.support.text.amounts import unit_of
-from nodes.ledger.compliance.programme import noted_total
+from nodes.ledger.compliance.programme import changes_of_use
 from nodes.ledger.outcomes.current_prices import FOLLOWED_TYPES, CurrentPrices
 from nodes.ledger.store import kinds
 from nodes.ledger.store.state import opening_values
@@ -162,14 +163,12 @@ class ProgrammeHistory:
                 parts_by_day[0][asset] += balance.cap_parts
         parts = parts_by_day[0].total()
         after_block = {0: whole_cents(parts)}
-        for height, series, _, data in lookup.supply_changes(self._database):
-            if series not in self._series or series in self._state.genesis.outside_programme:
-                continue
-            # A transaction issues or redeems only one token, so the whole change is that token's.
-            noted = noted_total(msgspec.json.decode(data))
-            total = noted.cap_parts if noted else parts
-            parts_by_day[self._day_of[height]][series] += total - parts
-            after_block[height], parts = whole_cents(total), total
+        for height, minted, data in lookup.minting_receipts(self._database):
+            if series := next((asset for asset, _ in minted if asset in self._series), None):
+                changed = changes_of_use(msgspec.json.decode(data), series, parts)
+                parts_by_day[self._day_of[height]].update(changed)
+                parts += changed.total()
+                after_block[height] = whole_cents(parts)
         changes = list(_changes_in_cents(parts_by_day))
         peaks, cents = [], 0
         for day in self._days:  # A day begins with the total at which the day before ended.
@@ -210,18 +209,31 @@ class ProgrammeHistory:
             supply[asset] += balance.total
         return MarketValues(self._state.genesis, stated, supply)
 
+    def gains(self) -> tuple[Gain, ...]:
+        """The holders' gains and losses up to the last block; empty if the prices are unknown."""
+        if self._stated is None:
+            return ()
+        prices = CurrentPrices(self._state.genesis, self._stated)
+        opening, postings = self._opening_holdings(), self._token_postings()
+        return gains_of(prices, opening, self._pricing_receipts, postings)
+
+    @cached_property
+    def _pricing_receipts(self) -> list[lookup.ReceiptRow]:
+        """The successful transactions that bear on prices, in order."""
+        return lookup.accepted(self._database, FOLLOWED_TYPES)
+
     @cached_property
     def _valued_blocks_by_day(self) -> list[list[ValuedBlock]]:
         """For each day, the blocks that bear on the tokens' values, in order."""
         blocks: dict[int, ValuedBlock] = {}
-        for receipt in lookup.accepted(self._database, FOLLOWED_TYPES):
+        for receipt in self._pricing_receipts:
             if receipt.body:
                 empty = ValuedBlock(receipt.height, receipt.time_us, [], [])
                 block = blocks.setdefault(receipt.height, empty)
                 block.priced.append((receipt.body, receipt.data.items()))
-        for height, asset, change, _ in lookup.supply_changes(self._database):
+        for height, minted, _ in lookup.minting_receipts(self._database):
             block = blocks.setdefault(height, ValuedBlock(height, 0, [], []))
-            block.minted.append((asset, change))
+            block.minted.extend(minted)
         days: list[list[ValuedBlock]] = [[] for _ in self._days]
         for height in sorted(blocks):
             days[self._day_of[height]].append(blocks[height])
@@ -313,14 +325,25 @@ class ProgrammeHistory:
     def _moves_by_day(self) -> list[dict[str, Counter[str]]]:
         """For each day: token -> country -> the change in the amount that its owners hold."""
         moves: list[dict[str, Counter[str]]] = [defaultdict(Counter) for _ in self._days]
-        balances = self._opening.entries(kinds.BALANCE).items()
-        opening = ((0, account, asset, held.total) for (_, account, asset), held in balances)
-        posted = self._database.rows("postings", ("height", "account", "asset", "delta"))
-        for postings in (opening, posted):
-            for height, account, asset, delta in postings:
-                if delta and asset in self._series:
-                    moves[self._day_of[height]][asset][self._country(account)] += delta
+        moves[0] = self._opening_holdings()
+        for (height, _), series, country, change in self._token_postings():
+            moves[self._day_of[height]][series][country] += change
         return moves
+
+    def _opening_holdings(self) -> defaultdict[str, Counter[str]]:
+        """Token -> country -> the amount that its owners held before the first block."""
+        holdings = defaultdict[str, Counter[str]](Counter)
+        for (_, account, asset), held in self._opening.entries(kinds.BALANCE).items():
+            if held.total and asset in self._series:
+                holdings[asset][self._country(account)] += held.total
+        return holdings
+
+    def _token_postings(self) -> Iterator[TokenPosting]:
+        """Yields the postings of all tokens, in order."""
+        columns = "height", "position", "account", "asset", "delta"
+        for height, position, account, asset, delta in self._database.rows("postings", columns):
+            if delta and asset in self._series:
+                yield TokenPosting((height, position), asset, self._country(account), delta)
 
     def _stocks_by_day(self) -> list[dict[str, int]]:
         """For each day: commodity token -> its vault's closing stock, if that stock changed."""

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import Final
 
+from chainsim.chain.browse.gain_screen import gains_section
 from chainsim.chain.browse.layout import Screen, Section, TableRow
 from chainsim.chain.browse.programme import Programme, Token, percent
 from chainsim.chain.browse.programme_history import CapPeak, ValuePeak
@@ -40,6 +41,7 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
         Section("", [(line,) for line in (*_cap_lines(value), *_value_lines(value))]),
         Section(f"Tokens after block {value.height:,}", rows, columns, omitted),
         prices_section(value, limit),
+        gains_section(value, limit),
         *warning_sections(value.tokens_in_order),
         Section("", remarks),
         *limit_sections(value.limits, value.units, limit),
@@ -229,12 +231,9 @@ def _remarks(value: Programme) -> Iterator[str]:
     if unrated := [id_ for id_ in uncounted if id_ not in value.outside]:
         yield f"The cap doesn't count the opening holdings of {', '.join(first_few(unrated))}."
     if value.outside:
-        totals = (
-            "The cap and the total market value leave"
-            if value.cap
-            else "The total market value leaves"
-        )
-        yield f"{totals} out tokens and private issues: {', '.join(first_few(value.outside))}."
+        totals = "The cap and the totals" if value.cap else "The totals"
+        outside = ", ".join(first_few(value.outside))
+        yield f"{totals} leave out tokens and private issues: {outside}."
 
 
 def _cash(amount: Amount) -> str:

@@ -114,7 +114,7 @@ class Chain(GivesHints):
         - An asset's id, name or ISIN: its terms in force, its rules and limits for holders, its
           supply, price and holders.
         - A contract's name: its tables, holds and debts.
-        - ``programme``: the cap, all tokens with their market values, the licences and custody.
+        - ``programme``: the cap, all tokens with their values and gains, the licences and custody.
         - ``transactions``, ``payments``, ``trades``, ``bids``, a type, an outcome or an error code:
           these transactions. ``unsettled`` has those that are not settled, accepted or repeated.
         - ``slowest`` or ``delayed``: up to 1,000 transactions, by their wait for a result plus

@@ -24,3 +24,6 @@ class AboveCap(msgspec.Struct, frozen=True, kw_only=True):
     """The time from which it stayed within the cap; None if it ended above the cap."""
     final_cents: int
     """The value at the end of the run."""
+    causes: dict[str, int] = {}
+    """The tokens that caused it, the largest first. Each has the most US cents by which it was
+    worth more than the ledger counted while the cap was exceeded. Empty in release 0.20.0."""

@@ -248,7 +248,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     because ``--fault`` lengthened the run. ``settings_changes`` has each change of the consensus
     ``settings``: when it took effect (``at_us``; null if never), the ``waits`` and ``stops``
     ``before`` and ``after`` it, and the waits ``spanning`` it. ``above_cap`` says when the
-    tokens' market value exceeded the cap, when it peaked, and where it ended.
+    tokens' market value exceeded the cap, when it peaked, where it ended, and its ``causes``.
     ``chainsim/results/values/highlights.py`` describes them all. Up to release 0.7.0, it is
     None."""
     schedule: ScheduleRun | msgspec.UnsetType = msgspec.UNSET

@@ -6,6 +6,7 @@ its value. Transfers move that share and redemptions release it, both pro rata. 
 up to whole cents, so rounding never lets the cap be exceeded.
 """
 
+from collections import Counter
 from collections.abc import Mapping
 
 from nodes.ledger.context import TxContext
@@ -13,6 +14,7 @@ from nodes.ledger.store.kinds import PROGRAMME
 from nodes.ledger.values import details
 from nodes.ledger.values.cap_parts import cents_and_rounding
 from nodes.ledger.values.codes import E_CAP, Refused
+from nodes.ledger.values.contract_records import CAP_CHANGE, CapChange, notes_in
 from nodes.ledger.values.records import Programme
 
 
@@ -48,8 +50,17 @@ def _store_total(ctx: TxContext, total: Programme) -> None:
         ctx.note("programme_rounding", total.rounding)
 
 
-def noted_total(data: Mapping[str, str]) -> Programme | None:
-    """The use of the cap after a transaction, from its receipt's data; None if it is unchanged."""
-    if "programme_cents" not in data:
-        return None
-    return Programme(int(data["programme_cents"]), int(data.get("programme_rounding", 0)))
+def changes_of_use(data: Mapping[str, str], series: str, parts_before: int) -> Counter[str]:
+    """The parts by which a transaction has changed each series' use of the cap.
+
+    ``data`` is its receipt's, by name. ``series`` is one whose supply it has changed, and
+    ``parts_before`` is the use of all series before it.
+    """
+    changes = Counter[str]()
+    for change in notes_in(data.items(), CAP_CHANGE, CapChange):
+        changes[change.series] += int(change.parts)
+    if not changes and "programme_cents" in data:
+        # Only a contract changes the supply of several series at once, and it notes each.
+        total = Programme(int(data["programme_cents"]), int(data.get("programme_rounding", 0)))
+        changes[series] = total.cap_parts - parts_before
+    return changes

@@ -15,7 +15,14 @@ from nodes.ledger.instruments import bonds
 from nodes.ledger.issuance.minting import cap_parts_of_issue, check_mint
 from nodes.ledger.issuance.offer_settlement import has_matured
 from nodes.ledger.values.codes import E_AMOUNT, E_DATE, E_FUNDS, E_LATE, E_ROLE, E_TERMS, Refused
-from nodes.ledger.values.contract_records import MOVEMENT, MovedLeg, Movement, note_of
+from nodes.ledger.values.contract_records import (
+    CAP_CHANGE,
+    MOVEMENT,
+    CapChange,
+    MovedLeg,
+    Movement,
+    note_of,
+)
 from nodes.ledger.values.records import CENTRAL_BANK, Series
 
 
@@ -38,6 +45,7 @@ def mint_units(ctx: TxContext, contract: str, asset: str, amount: int, to: str) 
     ctx.add_discount(target, asset, discount)
     if parts:
         programme.count_against_cap(ctx, parts)
+        _note_cap_change(ctx, asset, parts)
     leg = MovedLeg(0, "", target, asset, amount)
     ctx.note(MOVEMENT, note_of(Movement("mint", contract, (leg,))))
 
@@ -56,9 +64,16 @@ def burn_hold(ctx: TxContext, contract: str, hold: Hold) -> None:
     except Refused as refusal:
         raise Blocked(refusal.code, refusal.detail, refusal.party) from None
     holds.deduct(ctx, hold, amount)
-    programme.release(ctx, ctx.burn(source.id, hold.asset, amount, "reserved"))
+    if parts := ctx.burn(source.id, hold.asset, amount, "reserved"):
+        programme.release(ctx, parts)
+        _note_cap_change(ctx, hold.asset, -parts)
     leg = MovedLeg(hold.number, source.id, "", hold.asset, amount)
     ctx.note(MOVEMENT, note_of(Movement("burn", contract, (leg,))))
+
+
+def _note_cap_change(ctx: TxContext, series: str, parts: int) -> None:
+    """One call may mint or burn several series, and the cap's total doesn't tell their shares."""
+    ctx.note(CAP_CHANGE, note_of(CapChange(series, str(parts))))
 
 
 def _governed_series(ctx: TxContext, contract: str, asset: str) -> Series:

@@ -238,19 +238,35 @@ class CurrentPrices:
     def value(self, id_: str, quantity: int) -> tuple[str, int] | None:
         """Today's value of ``quantity`` minor units of a series without accrued interest, as the
         currency of its price and minor units of that. It is None if the price is unknown."""
-        quote = self.quote(id_)
+        values = self._values(id_, [quantity])
+        return None if values is None else values[0]
+
+    def _values(self, id_: str, quantities: Iterable[int]) -> list[tuple[str, int]] | None:
+        series, quote = self.series[id_], self.quote(id_)
         if quote is None:
             return None
-        if quote.usd_price_e4:
-            return USD, quotes.commodity_value(quantity, quote.usd_price_e4, minor_per_unit=100)
-        price_e4 = quotes.price_on(self.series[id_], quote, self.today, self.closed)
-        return quotes.value_of(self._genesis, self.series[id_], quantity, price_e4)
+        if usd_e4 := quote.usd_price_e4:
+            return [
+                (USD, quotes.commodity_value(quantity, usd_e4, minor_per_unit=100))
+                for quantity in quantities
+            ]
+        price_e4 = quotes.price_on(series, quote, self.today, self.closed)
+        return [quotes.value_of(self._genesis, series, each, price_e4) for each in quantities]
 
     def value_cents(self, id_: str, quantity: int) -> int | None:
         """Today's value of ``quantity`` minor units of a series, in US cents and without accrued
         interest. It is None if the price or the exchange rate is unknown."""
         value = self.value(id_, quantity)
         return None if value is None else self.in_cents(*value)
+
+    def values_cents(self, id_: str, quantities: Iterable[int]) -> list[int] | None:
+        """The ``value_cents`` of several quantities. It derives the price, which is slow, once."""
+        values = self._values(id_, quantities)
+        if values is None:
+            return None
+        cents = [self.in_cents(*value) for value in values]
+        known = [each for each in cents if each is not None]
+        return known if len(known) == len(cents) else None
 
     def in_cents(self, currency: str, amount: int) -> int | None:
         """Convert minor units of a currency to US cents; None if the exchange rate is unknown."""

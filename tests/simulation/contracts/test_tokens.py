@@ -50,3 +50,15 @@ def test_verbs_of_the_state_refuse_a_token_or_private_bond(verb, step):
     with pytest.raises(ScenarioErrors) as raised:
         load_text(MARKET.replace("STEPS", f'steps = [{{ at = "2s", {step} }}]'), "tokens")
     assert [error.path for error in raised.value.errors] == [f"steps[0].{verb}"]
+
+
+def test_one_call_that_mints_two_series_of_the_state_counts_each_towards_the_cap(tmp_path):
+    steps = STEPS.replace("'100.000 GOLD-FUND'", "'2000 USD OTHER', '1000 USD STATE'")
+    steps += '\n[[steps]]\nat = "5s"\nfix = "OTHER"\nprice = 105\n'
+    other = MARKET[MARKET.rindex("[[genesis.series]]") :].replace("STATE", "OTHER")
+    (tmp_path / "tokens.toml").write_text(MARKET.replace("STEPS", steps) + other)
+    run = chainsim.run(tmp_path / "tokens.toml", out=tmp_path)
+    assert run.ok
+    used = {row["series"]: row["cap_used_major"] for row in run.programme_history.rows()}
+    assert used == {"GOLD-FUND": 0, "NOTE": 0, "OTHER": 2000, "STATE": 8000}
+    assert run.summary.highlights.above_cap.causes == {"OTHER": 100_00}

@@ -1,7 +1,7 @@
 """Tells a run's summary that the tokens were worth more than the cap on issuance."""
 
 from chainsim.results.values.summary import RunSummary
-from chainsim.support.text.prose import format_times
+from chainsim.support.text.prose import first_few, format_times, join_with_and
 from chainsim.support.text.quantities import percent_up
 from chainsim.support.text.scales import spoken
 from nodes.ledger.conventions.currencies import USD
@@ -9,8 +9,8 @@ from scenarios.tables.metrics import CAP_USED, MARKET_VALUE
 
 
 def above_cap_clause(summary: RunSummary) -> str:
-    """Says when the market value exceeded the cap, by how much, and whether it ended above the cap.
-    It is empty if the value never exceeded the cap."""
+    """Says when the market value exceeded the cap, by how much, whether it ended above the cap,
+    and which tokens caused that. It is empty if the value never exceeded the cap."""
     above = summary.highlights and summary.highlights.above_cap
     if not above:
         return ""
@@ -40,4 +40,9 @@ def above_cap_clause(summary: RunSummary) -> str:
         clause += f"ended above the cap, with {value(above.final_cents)}"
     if CAP_USED in figures:
         clause += f"; the ledger counted at most {figures[CAP_USED]}"
+    if above.causes:
+        causes = [f"{id_} (up to {spoken(cents, USD)})" for id_, cents in above.causes.items()]
+        clause += (
+            f"; the value beyond the ledger's count came from {join_with_and(first_few(causes))}"
+        )
     return clause

@@ -20,7 +20,7 @@ This module, ``validator_rows`` and ``settings_rows`` make rows with these label
 - ``escaped``, ``extra``: What settled only because of the faults: despite an order, or in all.
 - ``stranded``: The customers' holdings at an exchange whose licence is suspended or revoked.
 - ``shortfall``: How much a vault lacked, and when.
-- ``value``: The tokens' market value exceeded the cap: when, how often, its peak and its end.
+- ``value``: The tokens' market value exceeded the cap: when, how often, its peak, end and causes.
 - ``limit``: Which limits on holders are exceeded at the end, and the first refusal at each.
 - ``credit``, ``overnight``: What banks borrowed from the central bank, and did not repay that day.
 - ``auction``: How many of an auction's figures equal the published ones.

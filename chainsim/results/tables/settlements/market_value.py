@@ -16,7 +16,7 @@ the total is taken only after each whole *change*, which is usually one block:
 """
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from decimal import Decimal
 from fractions import Fraction
 from itertools import groupby
@@ -25,6 +25,7 @@ from typing import Final, NamedTuple
 
 from chainsim.checks.money.books import Books
 from chainsim.checks.results import transaction_body_of
+from chainsim.results.tables.settlements.cap_excess import CapExcess
 from chainsim.results.values.above_cap import AboveCap
 from chainsim.trace.records import Executed
 from consensus.messages import Request
@@ -74,10 +75,16 @@ class MarketValues:
     """The tokens' values after the blocks that have been applied so far."""
 
     def __init__(
-        self, genesis: Genesis, stated: Mapping[str, Decimal], opening: Mapping[str, int]
+        self,
+        genesis: Genesis,
+        stated: Mapping[str, Decimal],
+        opening: Mapping[str, int],
+        on_change: Callable[[Mapping[str, int]], None] | None = None,
     ) -> None:
         """``stated`` has the prices that the scenario gives its series, and ``opening`` the supply
-        of each asset before the first block."""
+        of each asset before the first block. ``on_change`` gets the tokens' values at the end of
+        each change."""
+        self._on_change: Final = on_change
         self.prices: Final = CurrentPrices(genesis, stated)
         self._home: Final = genesis.currency
         self._outside: Final = genesis.outside_programme
@@ -136,6 +143,8 @@ class MarketValues:
     def _end_change(self) -> None:
         self._totals.append(Total(self._total_cents(), self._height))
         self._fixed.clear()
+        if self._on_change:
+            self._on_change(self.cents_by_token())
 
     def _newly_fixed(self, body: tx.Body) -> tuple[str, str] | None:
         """The kind and name of the thing to which a fixing gives a new value. Returns None for
@@ -174,13 +183,16 @@ class MarketValues:
             del self._outstanding[asset]
 
     def _total_cents(self) -> int:
-        """The present value of all tokens that have a price and an exchange rate."""
+        return sum(self.cents_by_token().values())
+
+    def cents_by_token(self) -> dict[str, int]:
+        """The present value of each token that has a price and an exchange rate."""
         for token in self._outstanding.keys() - self._cents.keys():
             self._cents[token] = self.prices.value_cents(token, self._outstanding[token])
             self._ever_outstanding.add(token)
             if self._cents[token] is not None:
                 self._ever_valued.add(token)
-        return sum(filter(None, self._cents.values()))
+        return {token: cents for token, cents in self._cents.items() if cents is not None}
 
     def unvalued_tokens(self) -> set[str]:
         """The tokens that all totals so far have left out, for want of a price or a rate."""
@@ -208,9 +220,14 @@ class ValueMeter:
     def __init__(self, books: Books, stated: Mapping[str, Decimal]) -> None:
         """``books`` is the checks' own copy of the ledger's state, before the first block."""
         self._books: Final = books
-        self._values: Final = MarketValues(books.genesis, stated, books.supply)
+        self._excess: Final = CapExcess(books)
+        self._values: Final = MarketValues(
+            books.genesis, stated, books.supply, self._excess.on_values
+        )
         self._block: ValuedBlock | None = None
         """The block whose receipts are being collected."""
+        self._supply_changes: Final[list[Receipt]] = []
+        """Its receipts that issue or redeem anything."""
         self._executed_us: Final = {0: 0}
         """Height -> the time of execution, for the blocks that bear on values."""
 
@@ -225,12 +242,18 @@ class ValueMeter:
             self._executed_us[record.sequence] = record.at_us
         if is_followed and request and (body := transaction_body_of(request)):
             self._block.priced.append((body, receipt.data))
-        self._block.minted.extend(receipt.minted)
+        if receipt.minted:
+            self._block.minted.extend(receipt.minted)
+            self._supply_changes.append(receipt)
 
     def _apply_block(self) -> None:
         if self._block is not None:
             self._values.apply(self._block)
             self._block = None
+        # The ledger's count follows only now, because ``apply`` may first end an earlier change.
+        for receipt in self._supply_changes:
+            self._excess.on_supply_change(receipt)
+        self._supply_changes.clear()
 
     def current_prices(self) -> CurrentPrices:
         """The prices and exchange rates after the latest block."""
@@ -273,4 +296,5 @@ class ValueMeter:
             last_from_us=rises_us[-1],
             until_us=fall_us,
             final_cents=totals[-1].cents,
+            causes=self._excess.causes(self._values.cents_by_token()),
         )

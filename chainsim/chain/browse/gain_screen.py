@@ -1,0 +1,48 @@
+"""Lays out the table of who has gained or lost through moves of prices and exchange rates.
+
+In a ``Section``, a column whose name begins with ">" is right-aligned.
+"""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from typing import Final
+
+from chainsim.chain.browse.layout import Cell, Section, TableRow
+from chainsim.chain.browse.programme import Programme
+from chainsim.chain.browse.token_values import dollars
+from chainsim.chain.browse.wording import cut, link
+
+TITLE: Final = "Gains and losses from prices and exchange rates, apart from trades and coupons"
+
+
+def gains_section(programme: Programme, limit: int | None) -> Section:
+    """The programme's total by country, and then each token, from the largest gain or loss down."""
+    by_token = defaultdict[str, Counter[str]](Counter)
+    total = Counter[str]()
+    for row in programme.gains:
+        country = row.country or "unknown"
+        by_token[row.series][country] = row.gain.minor
+        if row.series not in programme.outside:
+            total[country] += row.gain.minor
+    rows: list[TableRow] = []
+    if len(by_token.keys() - programme.outside) > 1:
+        rows += _rows("total", total)
+    for series, cents in sorted(by_token.items(), key=lambda item: -abs(item[1].total())):
+        rows += _rows(link(series, "asset"), cents)
+    shown, omitted = cut(rows, limit)
+    return Section(TITLE, shown, ("token", "holders' country", ">gain or loss"), omitted)
+
+
+def _rows(name: Cell, cents: Counter[str]) -> Iterator[TableRow]:
+    """Yields the sum of several countries' gains, and then each, from the largest down."""
+    countries = sorted(filter(cents.get, cents), key=lambda country: -abs(cents[country]))
+    if len(countries) != 1:
+        yield name, "all", _signed(cents.total())
+        name = ""
+    for country in countries:
+        yield name, country, _signed(cents[country])
+
+
+def _signed(cents: int) -> str:
+    amount = dollars(cents)
+    return f"{'+' if cents > 0 else ''}{amount.major:,f} {amount.asset}"

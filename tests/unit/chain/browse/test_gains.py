@@ -1,0 +1,98 @@
+"""The holders' gains and losses, and the causes of a value above the cap, worked out by hand."""
+
+import datetime
+from decimal import Decimal
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+import chainsim
+from chainsim.chain.browse.gain_screen import TITLE
+from chainsim.chain.browse.gains import GainCounter
+from chainsim.report.wording.outcome.above_cap import above_cap_clause
+from nodes.ledger import transactions as tx
+from tests.unit.chain.browse.priced_market import market
+
+pytestmark = pytest.mark.slow
+
+ISSUE = market()["steps"][0]
+STORED = Path(__file__).parents[3] / "stored/3b53c6d/price-shock-1-83376a96"
+
+
+def steps_on_tuesday(*steps: dict) -> list[dict]:
+    """The issue of 2 oz of gold to the bank in AE, and then the ``steps``, an hour apart."""
+    times = (datetime.datetime.fromisoformat(f"2027-03-02T{hour}:00") for hour in range(10, 17))
+    return [ISSUE, *(step | {"at": at} for step, at in zip(steps, times, strict=False))]
+
+
+def table(chain) -> dict[tuple, tuple]:
+    return {
+        (row.series, row.country): (row.opening.major, row.flows.major, row.gain.major)
+        for row in chain.programme().gains
+    }
+
+
+def test_a_move_is_borne_by_the_holders_of_its_moment(tmp_path):
+    steps = steps_on_tuesday(
+        {"fix": "GOLD", "price": "1200 EUR"},
+        {"pay": "1 oz GOLD", "from": "away", "to": "home"},
+        {"fix": "GOLD", "price": "800 EUR"},
+    )
+    chain = chainsim.run(market(steps=steps), out=tmp_path).chain
+    assert table(chain) == {("GOLD", "AE"): (0, 1000, 0), ("GOLD", "DE"): (0, 1500, -500)}
+    assert table(chain.at("2027-03-02T10:30")) == {("GOLD", "AE"): (0, 2500, 500)}
+
+
+def test_trades_without_a_move_give_no_table(tmp_path):
+    steps = steps_on_tuesday({"pay": "100 EUR BOND", "from": "away", "to": "home"})
+    programme = chainsim.run(market(steps=steps), out=tmp_path).chain.programme()
+    assert programme.gains == ()
+    assert TITLE not in repr(programme)
+
+
+def test_a_first_exchange_rate_is_no_gain_but_the_next_is():
+    rates = ({"fix": "EUR", "per_usd": per_usd} for per_usd in (0.5, 1))
+    scenario = market(steps=steps_on_tuesday(*rates)[1:], workload=[{"kind": "days"}])
+    del scenario["genesis"]["policies"]
+    expected = {("BOND", country): (2000, 0, -1000) for country in ("AE", "DE")}
+    assert table(chainsim.run(scenario).chain) == expected
+
+
+def test_fixings_and_trades_within_a_country_cost_no_valuation():
+    prices = Mock(values_cents=Mock(return_value=[100]))
+    counter = GainCounter(prices, {"GOLD": {"DE": 1}})
+    for _ in range(50):
+        counter.note(tx.DayOpen(date=datetime.date(2027, 3, 1)), {})
+        counter.post("GOLD", "DE", -1)
+        counter.post("GOLD", "DE", 1)
+    counter.gains()
+    assert prices.values_cents.call_count == 2
+
+
+def test_each_breach_adds_its_cause_and_a_token_that_fell_is_none():
+    steps = steps_on_tuesday(
+        {"fix": "BOND", "price": 110},
+        {"fix": "BOND", "price": 90},
+        {"fix": "GOLD", "price": "1400 EUR"},
+    )
+    causes = chainsim.run(market(steps=steps)).summary.highlights.above_cap.causes
+    assert list(causes.items()) == [("GOLD", 1000_00), ("BOND", 250_00)]
+    del steps[1]
+    assert chainsim.run(market(steps=steps)).summary.highlights.above_cap.causes == {
+        "GOLD": 1000_00
+    }
+
+
+def test_an_issue_that_crosses_the_cap_blames_the_token_that_had_risen():
+    steps = steps_on_tuesday({"fix": "BOND", "price": 110}, ISSUE)[1:]
+    assert chainsim.run(market(steps=steps)).summary.highlights.above_cap.causes == {"BOND": 250_00}
+
+
+def test_a_run_of_an_earlier_release_has_gains_but_names_no_cause():
+    run = chainsim.open_run(STORED)
+    assert table(run.chain) == {
+        ("BOND", "PK"): (780_000_000, 0, Decimal("-108872679.79")),
+        ("GOLD", "AE"): (0, 1_200_000_000, 600_000_000),
+    }
+    assert above_cap_clause(run.summary).endswith("at issue prices")
