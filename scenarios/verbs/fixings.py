@@ -13,7 +13,7 @@ from typing import Final
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.records import CENTRAL_BANK, Series
-from scenarios.values.units import ten_thousandths
+from scenarios.values.quotes import rounded_e4
 from scenarios.verbs.names import Names
 from scenarios.verbs.prices import PAR
 from scenarios.verbs.surroundings import Surroundings
@@ -76,4 +76,4 @@ class Fixings:
                 if (fixing := min(filter(None, known), default=None)) and fixing[0] <= at_us:
                     return fixing[1]
         price = self._surroundings.prices.get(series.id, None if series.metal else PAR)
-        return None if price is None else ten_thousandths(price)
+        return None if price is None else rounded_e4(price)

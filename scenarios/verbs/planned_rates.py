@@ -2,11 +2,11 @@
 
 The ledger prices a commodity in the home currency, so a dollar price is converted whenever it is
 used. The rate is that of the latest *verb* (scenario action) ``fix`` of the home currency, or else
-the latest *fixing* (official rate) of the genesis, a script or the workload ``days``. Names that
-end in ``_e4`` are in ten-thousandths.
+the latest *fixing* (official rate) of the genesis, a script or the workload ``days``.
 """
 
 from bisect import bisect_right, insort
+from fractions import Fraction
 from functools import cached_property
 from operator import attrgetter
 from typing import Final, NamedTuple
@@ -34,7 +34,7 @@ class _Rate(NamedTuple):
     """The home currency's rate from a moment on."""
 
     moment: Moment
-    rate_e4: int
+    per_usd: Fraction
     is_scripted: bool = False
 
 
@@ -51,9 +51,9 @@ class PlannedRates:
         self._surroundings: Final = surroundings
         self._of_verbs: list[_Rate] = []
 
-    def note(self, moment: Moment, per_usd_e4: int) -> None:
+    def note(self, moment: Moment, per_usd: Fraction) -> None:
         """Take account of a ``fix`` of the home currency."""
-        insort(self._of_verbs, _Rate(moment, per_usd_e4), key=attrgetter("moment"))
+        insort(self._of_verbs, _Rate(moment, per_usd), key=attrgetter("moment"))
 
     def forget_drafts(self) -> None:
         self._of_verbs = [rate for rate in self._of_verbs if not rate.moment.is_drafted]
@@ -63,23 +63,23 @@ class PlannedRates:
         surroundings, home = self._surroundings, self._surroundings.genesis.currency
         fixings = sorted(surroundings.genesis.fx_fixes, key=attrgetter("date"))
         rates = [
-            _Rate(Moment(0, 0), fix.rate_e4) for fix in fixings if (fix.currency or home) == home
+            _Rate(Moment(0, 0), fix.per_usd) for fix in fixings if (fix.currency or home) == home
         ]
         for at_us, sender, body, is_daily, _ in surroundings.rate_fixings():
             if not isinstance(body, FxFixing) or (body.currency or home) != home:
                 continue
             if surroundings.takes_fixing(at_us, sender, body.date):
-                rates.append(_Rate(Moment.at(at_us), body.rate_e4, is_scripted=not is_daily))
+                rates.append(_Rate(Moment.at(at_us), body.per_usd, is_scripted=not is_daily))
         return sorted(rates, key=attrgetter("moment"))
 
-    def per_usd_e4(self, moment: Moment) -> int | None:
+    def per_usd(self, moment: Moment) -> Fraction | None:
         """The units of the home currency for a US dollar; None if it has had no rate."""
         fixed, other = _latest(self._of_verbs, moment), _latest(self._of_workloads, moment)
         if fixed is None:
-            return other.rate_e4 if other else None
+            return other.per_usd if other else None
         # A script's later fixing lasts until the next day, when `days` repeats the verb's rate.
         if other and other.is_scripted and other.moment > fixed.moment:
             today = self._surroundings.today
             if today(other.moment.sent_us) == today(moment.sent_us):
-                return other.rate_e4
-        return fixed.rate_e4
+                return other.per_usd
+        return fixed.per_usd

@@ -33,7 +33,7 @@ from scenarios.verbs.fixings import Fixings
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import authority
 from scenarios.verbs.planned_rates import Moment, PlannedRates
-from scenarios.verbs.prices import commodity_fixing, stated_rate_e4
+from scenarios.verbs.prices import commodity_fixing, stated_rate
 from scenarios.verbs.series_timeline import Event, SeriesTimeline, opening_prices, stated_fixing
 from scenarios.verbs.spec import ANY_CODE, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
@@ -160,7 +160,7 @@ class PlannedTerms:
             return None if price_e4 is None else PriceQuote(day, price_e4)
         quote = self._timeline(series).at(moment).quote or self._opening.opening_quote(series.id)
         if quote and quote.usd_price_e4:
-            return quote.at_rate(self._rates.per_usd_e4(moment))
+            return quote.at_rate(self._rates.per_usd(moment))
         return quote
 
     # The events
@@ -191,7 +191,7 @@ class PlannedTerms:
         if series is not None:
             self._timelines[priced_name(series)].add(Event(moment, series, verb))
         elif verb.fix == surroundings.genesis.currency and verb.per_usd:
-            self._rates.note(moment, stated_rate_e4(verb.per_usd))
+            self._rates.note(moment, stated_rate(verb.per_usd))
             for timeline in self._timelines.values():
                 timeline.note_change(moment)
         if is_drafted and minted and verb.price is not None and not isinstance(verb.price, str):

@@ -22,6 +22,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
+from scenarios.values.quotes import has_fine_rate
 from scenarios.values.units import show_duration
 from scenarios.verbs.cash_accounts import CashAccounts
 from scenarios.verbs.credentials import Credentials
@@ -231,7 +232,8 @@ class Planner:
             # upgrade may fail, so every such verb plans one. The dispatcher drops a needless one.
             return [self.governance.upgrade(version, parts[0].sender, at_us), *parts]
         if self.governance.rules_before(at_us) < version:
-            problem = f"{verb if verb.redemptions else kind.name} needs rules version {version}"
+            is_due_to_field = verb.redemptions or has_fine_rate([verb.per_usd])
+            problem = f"{verb if is_due_to_field else kind.name} needs rules version {version}"
             pinned = f"genesis.rules_version is {first_version}"
             remedy = "remove that setting, or send RULES_UPGRADE before this step"
             raise VerbError(kind.name, f"{problem}, but {pinned}; {remedy}")

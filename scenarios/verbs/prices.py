@@ -18,8 +18,8 @@ from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.instruments.pricing import LOWEST_YIELD, UNIT_E4, round_half_up
 from nodes.ledger.instruments.quotes import PriceE4, PriceQuote, price_on
 from nodes.ledger.transactions import PriceFixing
-from nodes.ledger.values.records import MAX_RATE_E4, Series
-from scenarios.values.quotes import rounded_e4, rounded_price_e4
+from nodes.ledger.values.records import Series
+from scenarios.values.quotes import rounded_e4, rounded_price_e4, rounded_rate
 from scenarios.values.units import UnitError, in_dollars, is_price_change
 from scenarios.verbs.spec import Verb, VerbError
 
@@ -30,14 +30,14 @@ MAX_COMMODITY_PRICE: Final = 10**9
 """The highest price of a commodity that the ledger accepts, in the market's home currency."""
 
 
-def in_e4(value: Decimal, field: str, above: int, at_most: int, noun: str = "") -> int:
+def in_e4(value: Decimal, field: str, above: int, at_most: int) -> int:
     """Round the value of a verb's field to ten-thousandths, and check its range."""
     try:
         value_e4 = rounded_price_e4(value) if above == 0 else rounded_e4(value)
     except UnitError as error:
         raise VerbError(field, str(error)) from None
     if not above < value <= at_most:
-        raise VerbError(field, f"expected a {noun or field} above {above} and at most {at_most:,}")
+        raise VerbError(field, f"expected a {field} above {above} and at most {at_most:,}")
     return value_e4
 
 
@@ -51,9 +51,12 @@ def stated_price_e4(price: Decimal | str, series: Series, current_e4: PriceE4 | 
     return in_e4(price, "price", 0, _highest_price(series))
 
 
-def stated_rate_e4(per_usd: Decimal) -> int:
+def stated_rate(per_usd: Decimal) -> Fraction:
     """The value of a verb's ``per_usd``."""
-    return in_e4(per_usd, "per_usd", 0, MAX_RATE_E4 // UNIT_E4, "rate")
+    try:
+        return rounded_rate(per_usd)
+    except UnitError as error:
+        raise VerbError("per_usd", str(error)) from None
 
 
 def _highest_price(series: Series) -> int:
@@ -85,10 +88,10 @@ def commodity_quote(
     series: Series,
     day: datetime.date,
     current: PriceQuote | None,
-    per_usd_e4: int | None,
+    per_usd: Fraction | None,
 ) -> PriceQuote:
     """The quote that a verb's ``price`` gives a commodity. A price in US dollars stays in dollars,
-    and so does a change to such a price. ``per_usd_e4`` is the home currency's rate, if any."""
+    and so does a change to such a price. ``per_usd`` is the home currency's rate, if any."""
     if (dollars := in_dollars(price)) is not None:
         usd_price_e4 = stated_price_e4(dollars, series, None)
     elif isinstance(price, str) and current and current.usd_price_e4:
@@ -96,7 +99,7 @@ def commodity_quote(
     else:
         current_e4 = current.price_e4 if current else None
         return PriceQuote(day, stated_price_e4(price, series, current_e4))
-    quote = PriceQuote(day, usd_price_e4=usd_price_e4).at_rate(per_usd_e4)
+    quote = PriceQuote(day, usd_price_e4=usd_price_e4).at_rate(per_usd)
     if quote is None:
         remedy = "give the price in that currency, or first fix its `per_usd`"
         raise VerbError("price", f"the home currency has no rate against {USD} yet; {remedy}")
@@ -119,14 +122,14 @@ def price_fixing(
     day: datetime.date,
     closed: ClosedDays,
     current: PriceQuote | None,
-    per_usd_e4: int | None,
+    per_usd: Fraction | None,
 ) -> PriceFixing:
     """The transaction with which a verb prices a series whose quote is ``current``."""
     fields = "`price`" if series.metal else "`price` or `yield`"
     if verb.per_usd is not None:
         raise VerbError("per_usd", f"{series.id} is no currency; give its {fields}")
     if series.metal and verb.price is not None and verb.yield_ is None:
-        stated = commodity_quote(verb.price, series, day, current, per_usd_e4)
+        stated = commodity_quote(verb.price, series, day, current, per_usd)
         return commodity_fixing(series, day, stated)
     current_e4 = None
     if current and is_price_change(verb.price):  # The price of a yield is costly, so ask only then.

@@ -101,8 +101,8 @@ class SeriesTimeline:
         prices, series = self._prices, self._prices.series[defined.id]
         prices.today = self._surroundings.date_at(moment.sent_us)
         current = quote or prices.opening_quote(series.id)
-        if current and current.usd_price_e4 and (rate_e4 := self._rates.per_usd_e4(moment)):
-            prices.note(tx.FxFixing(date=prices.today, rate_e4=rate_e4))
+        if current and current.usd_price_e4 and (per_usd := self._rates.per_usd(moment)):
+            prices.note(tx.FxFixing.of(prices.today, per_usd))
         bodies: list[tx.Body] = []
         if isinstance(cause, Verb):
             with suppress(VerbError):  # The error is reported when the verb is planned.
@@ -176,8 +176,8 @@ def stated_fixing(
 ) -> tx.PriceFixing:
     """The fixing of the price that a verb states, when the series' quote is ``current``."""
     day, may_be_in_dollars = surroundings.date_at(moment.sent_us), isinstance(verb.price, str)
-    rate_e4 = rates.per_usd_e4(moment) if series.metal and may_be_in_dollars else None
-    fixing = price_fixing(verb, series, day, surroundings.days.closed, current, rate_e4)
+    per_usd = rates.per_usd(moment) if series.metal and may_be_in_dollars else None
+    fixing = price_fixing(verb, series, day, surroundings.days.closed, current, per_usd)
     if surroundings.genesis.rules.market_prices:
         return fixing
     return replace(fixing, usd_price_e4=UNSET)  # Older rules know only the home price.

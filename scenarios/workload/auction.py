@@ -31,6 +31,7 @@ from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.tables.genesis_spec import AccountId, PartyId
 from scenarios.values.derived_ids import MAX_ID_LENGTH, account_id
 from scenarios.values.money import Decimals, parse_amount
+from scenarios.values.quotes import rounded_e4, rounded_price_e4
 from scenarios.values.units import (
     Duration,
     Money,
@@ -39,7 +40,6 @@ from scenarios.values.units import (
     Time,
     UnitError,
     takes_file,
-    ten_thousandths,
 )
 from scenarios.verbs.surroundings import PricingStep
 from scenarios.workload.auction_book import Book, cutoff_and_amount_sold
@@ -113,7 +113,7 @@ def bid_log(name: str) -> tuple[LoggedBid, ...]:
             number=int(row["bid_no"]),
             reference=int(row["bid_no"]),
             amount=int(Decimal(row["bid_amount_pkr_m"]) * _MILLION_PAISA),
-            price_e4=ten_thousandths(row["bid_price_per_100"]),
+            price_e4=rounded_e4(row["bid_price_per_100"]),
         )
         for row in rows
     )
@@ -128,7 +128,7 @@ def log_of(bids: str | tuple[BidSpec, ...]) -> tuple[LoggedBid, ...]:
     for index, bid in enumerate(bids, start=1):
         number = index if bid.number is None else bid.number
         quote = -bid.rate if bid.rate is not None else bid.price or 0
-        amount, price_e4 = parse_amount(bid.amount).minor, ten_thousandths(quote)
+        amount, price_e4 = parse_amount(bid.amount).minor, rounded_e4(quote)
         log.append(LoggedBid(number, number, amount, price_e4, bid.dealer or "", bid.account or ""))
     return tuple(log)
 
@@ -214,7 +214,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     def _limits(self) -> tuple[int | None, int | None]:
         """Return ``accept`` in minor units and ``cut_off`` in 10^-4; each is None if left out."""
         ceiling = parse_amount(self.accept).minor if self.accept else None
-        return ceiling, None if self.cut_off is None else ten_thousandths(self.cut_off)
+        return ceiling, None if self.cut_off is None else rounded_e4(self.cut_off)
 
     def _closing(self, book: Book) -> tx.AuctionClose:
         return book.closing(*self._limits())
@@ -421,7 +421,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             yield ScenarioError("target", "expected an amount above zero")
         if self.cut_off is not None:
             try:
-                if ten_thousandths(self.cut_off) < MIN_YIELD_E4 and self._has_negative_rates():
+                if rounded_e4(self.cut_off) < MIN_YIELD_E4 and self._has_negative_rates():
                     raise UnitError(f"expected a percentage of at least -99, got {self.cut_off}")
             except UnitError as error:
                 yield ScenarioError("cut_off", str(error))
@@ -464,11 +464,11 @@ def _quote_problems(bid: BidSpec, place: str, *, by_rate: bool) -> Iterator[Scen
         elif quote is None:
             yield ScenarioError(f"{place}.{field}", "missing")
         elif not by_rate:
-            if not 0 < ten_thousandths(quote) <= _HIGHEST_PRICE_E4:
+            if not 0 < rounded_price_e4(quote) <= _HIGHEST_PRICE_E4:
                 raise UnitError("expected a price per 100 of face value")
         elif bid.price is not None:
             yield ScenarioError(f"{place}.price", "all bids must give prices, or all rates")
-        elif not MIN_YIELD_E4 <= ten_thousandths(quote) <= MAX_COUPON_E4:
+        elif not MIN_YIELD_E4 <= rounded_e4(quote) <= MAX_COUPON_E4:
             raise UnitError("expected a percentage from -99 to 100")
     except UnitError as error:
         yield ScenarioError(f"{place}.{field}", f"{error}, got {quote}")

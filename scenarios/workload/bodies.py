@@ -23,13 +23,16 @@ from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import (
     BODIES,
     Body,
+    FxFixing,
     Money,
     Pause,
     SeriesRestrict,
     Transaction,
     body_of,
+    deal_kind,
 )
 from nodes.ledger.values import codes
+from nodes.ledger.values.exchange_rates import HIGHEST_RATE, stored_rate
 from nodes.ledger.values.records import LIMITS, MAX_AMOUNT, SHARE_LIMITS
 from scenarios.errors import did_you_mean, join, quoted, toml_type_name
 from scenarios.support.keys import Keys
@@ -38,9 +41,12 @@ from scenarios.syntax.field_remedies import for_choice
 from scenarios.syntax.type_names import wanted
 from scenarios.tables.genesis_spec import PARTY_ROLES, PLAIN_ROLES
 from scenarios.values.money import Amount, Decimals, parse_amount, show_amount
+from scenarios.values.price_doubts import PRICE_FIELDS
+from scenarios.values.quotes import rounded_e4, rounded_price_e4, rounded_rate
 from scenarios.values.units import (
     LIFTED,
     UnitError,
+    finite_number,
     parse_duration,
     ten_thousandths,
     without_percent_sign,
@@ -227,6 +233,8 @@ def write_body(body: Body) -> dict[str, Any]:
         "", msgspec.to_builtins(body, builtin_types=(bytes, datetime.date))
     )
     del fields["type"]
+    if isinstance(body, FxFixing) and body.exact_rate:
+        fields["rate_e4"] = Decimal(fields.pop("exact_rate"))
     if isinstance(body, SeriesRestrict):
         fields |= dict.fromkeys(body.lifted, LIFTED)
     return fields
@@ -303,7 +311,10 @@ def _read_struct(cls: type, fields: Any, path: str, report: Report) -> dict[str,
             plain[name] = None
             continue
         try:
-            plain[name] = _read_value(known[name].type, name, value, join(path, key), report)
+            if _is_quote(cls, name) and _is_number(value):
+                plain = _read_quote(cls, name, value) | plain
+            else:
+                plain[name] = _read_value(known[name].type, name, value, join(path, key), report)
         except UnitError as error:
             report(join(path, key), f"{error}, got {quoted(value)}")
     given = {short.get(key, key) for key in fields}
@@ -311,6 +322,28 @@ def _read_struct(cls: type, fields: Any, path: str, report: Report) -> dict[str,
         if field.required and name not in given and name != "public_key":
             report(join(path, name.removesuffix(_E4).removesuffix(_US)), "missing")
     return plain
+
+
+def _is_quote(cls: type, name: str) -> bool:
+    """Whether a field holds a market's quote, which is rounded. Other numbers must be exact."""
+    if name == "rate_e4":  # In other types, this is the rate of a tax or of a coupon.
+        return cls is FxFixing or (issubclass(cls, Body) and deal_kind(cls) == "bid")
+    return name in (*PRICE_FIELDS, "usd_price_e4", "yield_e4", "cutoff_e4")
+
+
+def _is_number(value: Any) -> bool:
+    """Whether a value can be the number of a field with the suffix ``_e4``."""
+    return isinstance(value, str | int | Decimal) and value is not True
+
+
+def _read_quote(cls: type, name: str, value: str | int | Decimal) -> dict[str, Any]:
+    """Round a price, a yield or an exchange rate, and return the fields that store it."""
+    if cls is not FxFixing:
+        return {name: rounded_price_e4(value) if "price" in name else rounded_e4(value)}
+    if not 0 < finite_number(value) <= HIGHEST_RATE:
+        return {name: rounded_e4(value)}  # A script may send this to see it refused.
+    rate_e4, exact_rate = stored_rate(rounded_rate(value))
+    return {name: rate_e4, "exact_rate": exact_rate} if exact_rate else {name: rate_e4}
 
 
 @cache
@@ -386,7 +419,7 @@ def _read_integer(type_: inspect.IntType, name: str, value: Any) -> Any:
     """Convert a decimal, a duration or an amount to the integer that the ledger's field holds."""
     if name in SHARE_LIMITS:
         value = without_percent_sign(value)
-    if name.endswith(_E4) and isinstance(value, str | int | Decimal) and value is not True:
+    if name.endswith(_E4) and _is_number(value):
         return ten_thousandths(value)
     if isinstance(value, str):
         if name.endswith(_US):

@@ -22,7 +22,8 @@ from scenarios.errors import ScenarioError, unknown
 from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import AccountId
 from scenarios.values.derived_ids import fitted_id
-from scenarios.values.units import Quantity, Time, UnitError, ten_thousandths
+from scenarios.values.quotes import rounded_price_e4
+from scenarios.values.units import Quantity, Time, UnitError
 from scenarios.verbs.planned_rates import Moment
 from scenarios.verbs.register import PlannedChange
 from scenarios.verbs.surroundings import PricingStep
@@ -109,7 +110,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
             if isinstance(body, tx.PriceFixing) and body.metal == metal and sender in banks:
                 scripted[body.date].append((at_us, body))
         fixings = {}
-        latest = tx.PriceFixing(date=date.min, metal=metal, price_e4=ten_thousandths(self.price))
+        latest = tx.PriceFixing(date=date.min, metal=metal, price_e4=rounded_price_e4(self.price))
         for at_us, day in islice(context.days(self.start), self.count):
             if timely := [each for each in scripted[day] if 0 <= each[0] - at_us < context.day_us]:
                 _, latest = min(timely, key=itemgetter(0))
@@ -178,7 +179,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         if self.redeem < 0:
             yield ScenarioError("redeem", "expected a number of 0 or more")
         try:
-            if ten_thousandths(self.price) <= 0:
+            if rounded_price_e4(self.price) <= 0:
                 yield ScenarioError("price", "expected a price above zero")
         except UnitError as error:
             yield ScenarioError("price", str(error))

@@ -12,7 +12,8 @@ from scenarios.errors import ScenarioError
 from scenarios.support.rng import Stream
 from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.derived_ids import account_id, fitted_id
-from scenarios.values.units import Duration, Price, UnitError, ten_thousandths
+from scenarios.values.quotes import rounded_price_e4
+from scenarios.values.units import Duration, Price, UnitError
 from scenarios.verbs.planned_rates import Moment
 from scenarios.verbs.planned_terms import no_price_message
 from scenarios.verbs.price_day import with_price_day
@@ -48,7 +49,7 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
     units: int = 10
     """The largest trade, in units of the denomination."""
     lowest: Price | None = None
-    """The lowest price per 100, with at most four decimals. Left out: 0.5 % below the current
+    """The lowest price per 100. Left out: 0.5 % below the current
     price with accrued interest, or 94 before rules version 13."""
     highest: Price | None = None
     """The highest price. Left out: 0.5 % above the current one, or 98 before rules version 13."""
@@ -129,8 +130,8 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
 
     def _bounds_e4(self) -> tuple[int, int]:
         """The bounds of a price that doesn't follow the current one. Raises ``UnitError``."""
-        low = _USUAL_LOWEST_E4 if self.lowest is None else ten_thousandths(self.lowest)
-        high = _USUAL_HIGHEST_E4 if self.highest is None else ten_thousandths(self.highest)
+        low = _USUAL_LOWEST_E4 if self.lowest is None else rounded_price_e4(self.lowest)
+        high = _USUAL_HIGHEST_E4 if self.highest is None else rounded_price_e4(self.highest)
         return low, high
 
     def _cash_within_bounds(self, series: Series, face: int, stream: Stream) -> tx.Money:
@@ -143,10 +144,10 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
         holds even if the current price is beyond it."""
         low, high = cost.amount - cost.amount // SPREAD, cost.amount + cost.amount // SPREAD
         if self.lowest is not None:
-            low = face * ten_thousandths(self.lowest) // PER_100_E4
+            low = face * rounded_price_e4(self.lowest) // PER_100_E4
             high = max(low, high)
         if self.highest is not None:
-            high = face * ten_thousandths(self.highest) // PER_100_E4
+            high = face * rounded_price_e4(self.highest) // PER_100_E4
             low = min(low, high)
         return tx.Money(cost.asset, min(max(stream.between(low, high), 1), MAX_AMOUNT))
 

@@ -16,7 +16,7 @@ deliveries from the other workloads, and overdue ones are added during the run.
 import datetime
 from bisect import bisect_left
 from collections import Counter, defaultdict
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from decimal import Decimal
 from fractions import Fraction
 from functools import cached_property
@@ -35,6 +35,7 @@ from nodes.ledger.values.records import CENTRAL_BANK, MAX_AMOUNT, Series
 from scenarios.errors import ScenarioError, unknown
 from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import PartyId
+from scenarios.values.quotes import rounded_price_e4
 from scenarios.values.units import Percent, Price, UnitError, ten_thousandths
 from scenarios.verbs.planned_terms import PlannedTerms
 from scenarios.workload.base import Context, Submission, Workload
@@ -90,10 +91,10 @@ class IntradayCredit(Workload, frozen=True, kw_only=True, tag="intraday-credit")
             yield ScenarioError("", 'credit needs business days; add a workload with kind = "days"')
         if all(known.series.metal for known in context.definitions().values()):
             yield ScenarioError("", "there is no bond or bill to pledge; add one to genesis.series")
-        yield from _range_problems("haircut", self.haircut, 100)
+        yield from _range_problems("haircut", self.haircut, 100, ten_thousandths)
         for series, price in (self.prices or {}).items():
             yield from context.series_problems("prices", series)
-            yield from _range_problems(f"prices.{series}", price, MAX_PRICE)
+            yield from _range_problems(f"prices.{series}", price, MAX_PRICE, rounded_price_e4)
         for index, party in enumerate(self.parties or ()):
             yield from unknown(f"parties[{index}]", "bank", party, _banks(context))
 
@@ -112,9 +113,11 @@ def _opens_days(workload: Workload) -> bool:
     return isinstance(workload, Days)
 
 
-def _range_problems(path: str, value: Decimal, highest: int) -> Iterator[ScenarioError]:
+def _range_problems(
+    path: str, value: Decimal, highest: int, in_e4: Callable[[Decimal], int]
+) -> Iterator[ScenarioError]:
     try:
-        if not 0 <= ten_thousandths(value) <= ten_thousandths(highest):
+        if not 0 <= in_e4(value) <= ten_thousandths(highest):
             yield ScenarioError(path, f"expected a number from 0 to {highest:,}, got {value}")
     except UnitError as error:
         yield ScenarioError(path, str(error))
@@ -223,7 +226,7 @@ class _Planner:
         """A series' value as collateral on the day that begins at ``start_us``, in ten-thousandths
         per 100 of face value. Accrued interest doesn't count."""
         if series in self._stated_prices:
-            return ten_thousandths(self._stated_prices[series])
+            return rounded_price_e4(self._stated_prices[series])
         if not self._context.genesis.rules.market_prices:
             return PER_100_E4
         # Take the price that a sale at this time gets, so that a `fix` at 00:00 counts on its day.

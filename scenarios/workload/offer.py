@@ -23,7 +23,8 @@ from scenarios.errors import ScenarioError, unknown
 from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.money import parse_amount
-from scenarios.values.units import Duration, Money, Price, Time, UnitError, ten_thousandths
+from scenarios.values.quotes import rounded_price_e4
+from scenarios.values.units import Duration, Money, Price, Time, UnitError
 from scenarios.verbs.planned_rates import Moment
 from scenarios.verbs.planned_terms import no_price_message
 from scenarios.verbs.surroundings import PricingStep
@@ -97,7 +98,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         return self._steps(context, price_e4)
 
     def _stated_price_e4(self) -> int:
-        return PER_100_E4 if self.price is None else ten_thousandths(self.price)
+        return PER_100_E4 if self.price is None else rounded_price_e4(self.price)
 
     def _takes_current_price(self, context: Context) -> bool:
         return self.price is None and context.genesis.rules.market_prices

@@ -266,7 +266,7 @@ class Source:
             owners = {
                 account.id: account.owner for account in state.entries(kinds.ACCOUNT).values()
             }
-            subjects = Subjects(Units(units, subjects.units.decimals), owners)
+            subjects = Subjects(Units(units, subjects.units.decimals), owners, subjects.home)
         for receipt in self._definitions:
             subjects.learn(receipt.body)
         return subjects

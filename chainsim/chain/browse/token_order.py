@@ -15,6 +15,7 @@ from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.instruments.quotes import fixing_at_rate
 from nodes.ledger.store import kinds
 from nodes.ledger.store.state import latest_fx_key
+from nodes.ledger.values.exchange_rates import DOLLAR_RATE
 from nodes.ledger.values.records import Series, Supply
 
 
@@ -51,13 +52,13 @@ def _unit_value(state: LedgerState, series: Series) -> Fraction:
     home, currency = state.genesis.currency, unit_of(series)
     if currency == home:
         return Fraction(1)
-    rate_e4 = _per_usd_e4(state, currency)
-    return Fraction(_per_usd_e4(state, home), rate_e4) if rate_e4 else Fraction(0)
+    rate = _per_usd(state, currency)
+    return _per_usd(state, home) / rate if rate else Fraction(0)
 
 
-def _per_usd_e4(state: LedgerState, currency: str) -> int:
-    """The units of a currency that a US dollar buys, times 10,000; zero if none was fixed."""
+def _per_usd(state: LedgerState, currency: str) -> Fraction:
+    """The units of a currency that a US dollar buys; zero if none was fixed."""
     if currency == USD:
-        return UNIT_E4
+        return DOLLAR_RATE
     fix = state.get(*latest_fx_key(state.genesis, currency))
-    return fix.rate_e4 if fix else 0
+    return fix.per_usd if fix else Fraction(0)

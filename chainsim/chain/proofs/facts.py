@@ -183,7 +183,7 @@ class _ProvenSubjects(Subjects):
 
     def __init__(self, genesis: Genesis, lookup: Lookup, optional: Lookup) -> None:
         first = Subjects.of(genesis)
-        super().__init__(first.units, first.owners)
+        super().__init__(first.units, first.owners, first.home)
         self.assets: Final = {*genesis.currencies, *first.units.series}
         self.mentioned: Final[dict[str, str | None]] = {}
         """Account -> its owner, or None, for each account that the fact mentions."""

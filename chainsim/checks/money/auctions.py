@@ -41,6 +41,7 @@ from chainsim.checks.money.audit_step import (
 from chainsim.checks.money.bids import auction_with_status, is_bid_by_yield, is_valid_yield
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Auction, BookEntry
+from chainsim.checks.money.rates import receipt_rates
 from chainsim.checks.money.versions import AuditRules
 from nodes.ledger.transactions import AuctionAllot, AuctionClose, AuctionSettle
 from scenarios.values.money import Amount
@@ -254,7 +255,7 @@ def _settle(step: AuditStep, body: AuctionSettle) -> Objections:
         issued, paid = issued + face, paid + cost
     step.results.update(settled=Amount(issued, series.id), paid=Amount(paid, series.currency))
     if books.policies.has_cap:
-        step.results["fx_e4"] = books.fixing(books.rate_name(series.currency))
+        step.results.update(receipt_rates(books.fixing(books.rate_name(series.currency))))
     yield from programme_cap.check_within_cap(step, issued, len(auction.entries))
 
 

@@ -32,6 +32,7 @@ from chainsim.checks.money.entries import (
     QueuedPayment,
     Trade,
 )
+from chainsim.checks.money.rates import full_rate_e4
 from nodes.ledger.transactions import Bid, Leg, Money, OfferOpen, PaymentQueue
 from nodes.ledger.values.records import Order, Stopped
 
@@ -82,7 +83,8 @@ def _load_calendar(books: Books, entries: Entries) -> None:
     if entries["paused"]:
         books.paused_since_us = books.now_us if stopped.since_us is None else stopped.since_us
     for fix in entries["fx"].values():
-        books.fixings[books.rate_name(fix.currency or ""), fix.date] = fix.rate_e4
+        rate_e4 = full_rate_e4(fix.rate_e4, fix.exact_rate)
+        books.fixings[books.rate_name(fix.currency or ""), fix.date] = rate_e4
     for fix in entries["price"].values():
         books.fixings[fix.metal, fix.date] = fix.price_e4
         books.dollar_prices[fix.metal, fix.date] = fix.usd_price_e4 or 0

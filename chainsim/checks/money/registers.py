@@ -28,6 +28,7 @@ from chainsim.checks.money.audit_step import (
     Rule,
 )
 from chainsim.checks.money.entries import Numbering
+from chainsim.checks.money.rates import full_rate_e4
 from nodes.ledger.conventions.currencies import CURRENCIES
 from nodes.ledger.transactions import (
     AccountOpen,
@@ -262,7 +263,7 @@ def _fix(step: AuditStep, body: FxFixing | PriceFixing) -> Objections:
     books = step.books
     if isinstance(body, FxFixing):
         currency = body.currency or books.genesis.currency
-        name, value = books.rate_name(currency), body.rate_e4
+        name, value = books.rate_name(currency), full_rate_e4(body.rate_e4, body.exact_rate)
         if currency == "USD" or currency not in (*CURRENCIES, *books.genesis.currencies):
             yield Objection(REGISTERS, "{} has no rate against the dollar", currency)
         is_used = currency in books.genesis.currencies

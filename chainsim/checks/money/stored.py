@@ -22,6 +22,7 @@ from chainsim.checks.money import terms
 from chainsim.checks.money.books import FOREIGN, Books
 from chainsim.checks.money.entries import Auction, Security
 from chainsim.checks.money.programme_cap import miscount_problems
+from chainsim.checks.money.rates import full_rate_e4
 from nodes.ledger.values.contract_records import serial_key
 from nodes.ledger.values.records import Stopped
 
@@ -84,7 +85,7 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "freeze": lambda freeze: [((order.by, order.order), order.amount) for order in freeze.orders],
     "frozen": lambda freeze: sorted((order.by, order.order) for order in freeze.orders),
     "frozen-coupons": lambda entry: [(it.key, it.amount, it.earned_by) for it in entry.coupons],
-    "fx": attrgetter("rate_e4"),
+    "fx": lambda fix: full_rate_e4(fix.rate_e4, fix.exact_rate),
     "day-opened": int,
     "hold": lambda held: held,
     "holidays": attrgetter("dates"),

@@ -135,6 +135,8 @@ def _version_of_fields(body: Body) -> int:
     match body:
         case RulesUpgrade():
             return body.version
+        case FxFixing(exact_rate=str()):
+            return RULES_V14
         case PriceFixing(series=str()) | PriceFixing(usd_price_e4=int()):
             return RULES_V13
         case VaultAttest(redeemed=int()) | SeriesHalt(redemptions=str()):

@@ -22,7 +22,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.contracts.money import Money, minor_units
 from nodes.ledger.store.kinds import ACCOUNT, SERIES
 from nodes.ledger.values.records import CENTRAL_BANK, LICENSOR, MINISTRY
-from scenarios.values.units import ten_thousandths
+from scenarios.values.quotes import rounded_price_e4
 from scenarios.verbs.parts import FREEZE_ORDER, travel_hash
 
 _TRAVEL_HASH: Final = travel_hash(TRAVEL_DATA)
@@ -89,7 +89,7 @@ class Requests:
 
     def _fixing(self, fixing: Fixing) -> tx.PriceFixing:
         state = self._ledger.reader()
-        today, price_e4 = state.today_or_first(), ten_thousandths(fixing.price)
+        today, price_e4 = state.today_or_first(), rounded_price_e4(fixing.price)
         if metal := state.existing((SERIES, fixing.series)).metal:
             return tx.PriceFixing(date=today, metal=metal, price_e4=price_e4)
         return tx.PriceFixing(date=today, series=fixing.series, price_e4=price_e4)

@@ -49,7 +49,7 @@ class Preview:
         self._owners: Final = {account.id: account.owner for account in self._genesis.accounts}
         self._names: Final = obscured_names(merged_genesis(scenario).parties)
         self._units: Final = scenario_units(scenario)
-        self._subjects: Final = Subjects(self._units, self._owners)
+        self._subjects: Final = Subjects(self._units, self._owners, self._genesis.currency)
 
     def of(self, field: str) -> Iterator[str]:
         """The lines for a field such as ``workload[0].rows``, indented and wrapped."""

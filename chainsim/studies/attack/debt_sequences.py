@@ -24,6 +24,7 @@ from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.store import kinds
 from nodes.ledger.store.state import latest_fx_key
 from nodes.ledger.values.codes import E_FROZEN
+from nodes.ledger.values.exchange_rates import DOLLAR_RATE, HIGHEST_RATE
 from nodes.ledger.values.records import MAX_AMOUNT, MAX_RATE_E4, MINISTRY, Series
 from scenarios.tables.genesis_spec import currency_unless_home
 from scenarios.values.derived_ids import opening_ids
@@ -130,9 +131,9 @@ def exceed_debt_cap(trial: Misuse) -> Subject | None:
         return None
     fix = trial.ledger.reader().get(latest_fx_key(genesis, bill.currency))
     # Without a known rate, take one that is higher than those of nearly all currencies.
-    rate_e4 = fix.rate_e4 if fix else MAX_RATE_E4 // 4
+    per_usd = fix.per_usd if fix else HIGHEST_RATE // 4
     # One more unit of the currency than the cap is worth.
-    return _sell_at_par(trial, bill, cap_cents * rate_e4 // (100 * UNIT_E4) + 1)
+    return _sell_at_par(trial, bill, cap_cents * per_usd // 100 + 1)
 
 
 def _pass_two_days(trial: Misuse) -> bool:
@@ -263,6 +264,6 @@ def renew_exchange_rate(trial: Misuse, currency: str) -> None:
     genesis = trial.ledger.genesis
     if genesis.policies.has_cap:
         last = trial.ledger.reader().get(latest_fx_key(genesis, currency))
-        rate_e4 = last.rate_e4 if last else UNIT_E4
+        per_usd = last.per_usd if last else DOLLAR_RATE
         named = currency_unless_home(currency, genesis.currency)
-        trial.routine(tx.FxFixing(date=trial.today, rate_e4=rate_e4, currency=named))
+        trial.routine(tx.FxFixing.of(trial.today, per_usd, named))

@@ -7,13 +7,14 @@ loads, so the two can't disagree.
 
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
+from fractions import Fraction
 from functools import cached_property
 from typing import Final
 
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.values.money.valuation import Valuation
+from chainsim.results.values.money.valuation import Valuation, rate_in_e4
 from chainsim.studies.designs.values import Currency
 from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.outages.variants import WITH_BASELINE, WITHOUT_FAULTS, business_of
@@ -61,16 +62,17 @@ class LoadedDesign:
     def currency(self) -> Currency:
         home = self.genesis.currency
         decimals = decimal_places_of(home, token_decimals(self.genesis))
-        return Currency(home, decimals, self._per_usd_e4.get(home))
+        rate = self._per_usd.get(home)
+        return Currency(home, decimals, rate_in_e4(rate) if rate else None)
 
     @cached_property
-    def _per_usd_e4(self) -> Mapping[str, int]:
-        return Valuation(self.scenario, self.genesis).per_usd_e4
+    def _per_usd(self) -> Mapping[str, Fraction]:
+        return Valuation(self.scenario, self.genesis).per_usd
 
     @cached_property
     def business(self) -> object:
         """A value that is equal for two designs with the same dates, transactions and rates."""
-        rates = self.genesis.currency, self._per_usd_e4
+        rates = self.genesis.currency, self._per_usd
         return self.scenario.calendar.start, business_of(self.scenario), rates
 
     def changed(self, settings: Point) -> Changes:

@@ -258,7 +258,7 @@ class Currency(msgspec.Struct, frozen=True):
 
     code: str
     decimals: int
-    per_usd_e4: int | None
+    per_usd_e4: int | float | None
     """The units that a US dollar buys, times 10,000; None if the scenario states no rate."""
 
 

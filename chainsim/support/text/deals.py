@@ -7,9 +7,11 @@ holder of the security, and receives the cash from the taker, its issuer.
 
 from collections.abc import Callable
 from decimal import Decimal
+from fractions import Fraction
 from typing import Final
 
 from chainsim.support.text.amounts import Units
+from chainsim.support.text.exchange_rates import rate_text
 from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.subjects import Subjects
 from consensus.support.decimals import decimal_context
@@ -90,7 +92,11 @@ def deal_line(
         income="an income" if deal.is_income else "a coupon",
     )
     if (price := price_of(deal, units)) is not None:
-        line += f" at {price:,f}"
+        is_exchange = deal.asset in CURRENCIES or deal.asset in units.decimals
+        rate = (
+            rate_text(Fraction(price), deal.currency, deal.asset) if is_exchange else f"{price:,f}"
+        )
+        line += f" at {rate}"
     if deal.tax:
         line += f", less {units.text(deal.tax, deal.currency)} of tax"
     if deal.contract:

@@ -23,7 +23,11 @@ refused later step of that trade lacks the asset."""
 class Subjects:
     """The meanings of a chain's ids. As on the ledger, the first definition of an id counts."""
 
-    def __init__(self, units: Units, owners: Mapping[str, str] | None = None) -> None:
+    def __init__(
+        self, units: Units, owners: Mapping[str, str] | None = None, home: str = "units"
+    ) -> None:
+        self.home: Final = home
+        """The chain's home currency, or a general word if that is unknown."""
         self._series: Final = dict(units.series)
         self.units: Final = Units(self._series, units.decimals)
         self.owners: Final = dict(owners or {})
@@ -37,7 +41,7 @@ class Subjects:
     def of(cls, genesis: Genesis) -> Subjects:
         """The accounts and assets that exist when a chain begins."""
         owners = {account.id: account.owner for account in genesis.accounts}
-        return cls(genesis_units(genesis), owners)
+        return cls(genesis_units(genesis), owners, genesis.currency)
 
     def learn(self, body: tx.Body | None) -> None:
         """Note what an accepted transaction defines, if anything."""

@@ -11,6 +11,7 @@ a part in brackets is left out unless its fields are set. A *form* may follow a 
 
 - ``owner`` shows the account's owner instead of the account.
 - ``foreign`` treats the field as unset if the account is the sender's own.
+- ``rate`` shows the exchange rate that a fixing gives the currency, by default the home currency.
 - Any other word is a noun to count, so that ``{bars:lot}`` gives ``3 lots``.
 """
 
@@ -25,6 +26,7 @@ import msgspec
 
 from chainsim.support.text.accounts import account_label
 from chainsim.support.text.calls import arguments_text, result_text
+from chainsim.support.text.exchange_rates import rate_text
 from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.holder_limits import describe_limit_changes
 from chainsim.support.text.quantities import plural
@@ -32,7 +34,7 @@ from chainsim.support.text.settings import describe_settings
 from chainsim.support.text.subjects import Subjects
 from consensus.settings import Settings
 from nodes.ledger import transactions as tx
-from nodes.ledger.conventions.currencies import OUNCES
+from nodes.ledger.conventions.currencies import OUNCES, USD
 from nodes.ledger.outcomes.custody import is_move
 from nodes.ledger.request_checks.references import shown_code
 from nodes.ledger.values import receipts
@@ -134,6 +136,8 @@ def _field(body: tx.Body, name: str, form: str, sender: str, subjects: Subjects)
     value = getattr(body, name)
     if name == "arguments":
         return arguments_text(value, subjects.units)
+    if form == "rate" and isinstance(body, tx.FxFixing):
+        return rate_text(body.per_usd, value or subjects.home, USD)
     if isinstance(value, bool):
         return "" if value else None
     if value in (None, msgspec.UNSET, ""):

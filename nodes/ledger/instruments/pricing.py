@@ -96,10 +96,10 @@ def unrounded_cash_value(face: int, price_e4: Fraction | int) -> Fraction:
     return Fraction(face * price_e4.numerator, price_e4.denominator * PER_100_E4)
 
 
-def debt_cap_parts(face: int, rate_e4: int, minor_per_unit: int, rules: RuleSet) -> int:
+def debt_cap_parts(face: int, per_usd: Fraction, minor_per_unit: int, rules: RuleSet) -> int:
     """The parts of a US cent that ``face``, in minor units, counts against the cap on total
-    issuance. The rate is per USD, in 10^-4."""
-    return parts_of(100 * face * UNIT_E4, rate_e4 * minor_per_unit, rules)
+    issuance. ``per_usd`` is the rate of its currency."""
+    return parts_of(Fraction(100 * face, minor_per_unit * per_usd), rules)
 
 
 def decimal_of(value: Fraction) -> Decimal:

@@ -49,14 +49,14 @@ class PriceQuote(msgspec.Struct, frozen=True):
     """A commodity's price in US dollars, if it was stated so. ``price_e4`` is then its equivalent
     in the home currency, which ``at_rate`` updates."""
 
-    def at_rate(self, per_usd_e4: int | None) -> PriceQuote | None:
-        """The quote when a US dollar costs ``per_usd_e4`` of the home currency, if known. Returns
+    def at_rate(self, per_usd: Fraction | None) -> PriceQuote | None:
+        """The quote when a US dollar costs ``per_usd`` of the home currency, if known. Returns
         None for a price in dollars whose equivalent has never been known."""
         if self.usd_price_e4 is None:
             return self
-        if per_usd_e4 is None:
+        if per_usd is None:
             return None if self.price_e4 is None else self
-        price_e4 = Fraction(self.usd_price_e4 * per_usd_e4, UNIT_E4)
+        price_e4 = self.usd_price_e4 * per_usd
         return msgspec.structs.replace(self, price_e4=price_e4)
 
 
@@ -79,7 +79,7 @@ def fixing_at_rate(fixing: PriceFix, rate: FxFix | None) -> PriceFix:
     """A commodity's fixing, with any dollar price converted at the home currency's ``rate``."""
     if fixing.usd_price_e4 is msgspec.UNSET or rate is None:
         return fixing
-    price_e4 = round_half_up(Fraction(fixing.usd_price_e4 * rate.rate_e4, UNIT_E4))
+    price_e4 = round_half_up(fixing.usd_price_e4 * rate.per_usd)
     return msgspec.structs.replace(fixing, price_e4=max(price_e4, 1))
 
 

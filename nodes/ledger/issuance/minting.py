@@ -40,9 +40,9 @@ def cap_parts_of_issue(ctx: TxContext, series: Series, amount: int) -> int:
         return 0
     if series.metal:
         price, fix = current_price(ctx, series.metal), current_fx(ctx)
-        return metal_cap_parts(amount, price.price_e4, fix.rate_e4, ctx.rules)
-    rate_e4 = current_fx(ctx, series.currency).rate_e4
-    return debt_cap_parts(amount, rate_e4, ctx.genesis.minor_per_unit(series.currency), ctx.rules)
+        return metal_cap_parts(amount, price.price_e4, fix.per_usd, ctx.rules)
+    per_usd = current_fx(ctx, series.currency).per_usd
+    return debt_cap_parts(amount, per_usd, ctx.genesis.minor_per_unit(series.currency), ctx.rules)
 
 
 def _check_attested(ctx: TxContext, series: Series) -> None:

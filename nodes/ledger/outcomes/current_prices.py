@@ -29,7 +29,7 @@ from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments import quotes
 from nodes.ledger.instruments.presets import conventions
-from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4, round_half_up, to_e4
+from nodes.ledger.instruments.pricing import PER_100_E4, round_half_up, to_e4
 from nodes.ledger.instruments.quotes import PriceE4, PriceQuote
 from nodes.ledger.instruments.registry import auction_rules, awaits_coupon
 from nodes.ledger.issuance.auction import settlement_date
@@ -38,6 +38,7 @@ from nodes.ledger.servicing.coupons import with_rate_fixing
 from nodes.ledger.store import kinds
 from nodes.ledger.store.kinds import Entries, decode_entry
 from nodes.ledger.store.state import closed_days, of_kind
+from nodes.ledger.values.exchange_rates import DOLLAR_RATE
 from nodes.ledger.values.records import Series
 
 PRICING_TYPES: Final = ("PRICE_FIX", "AUCTION_OPEN", "AUCTION_CLOSE", "OFFER_OPEN", "OFFER_SETTLE")
@@ -117,7 +118,7 @@ class CurrentPrices:
         self._latest: Final[dict[str, PriceQuote]] = {}
         """The latest quote that a transaction has set, by ``priced_name``."""
         fixings = sorted(genesis.fx_fixes, key=lambda fixing: fixing.date)
-        self._rates_e4: Final = {fix.currency or genesis.currency: fix.rate_e4 for fix in fixings}
+        self._rates: Final = {fix.currency or genesis.currency: fix.per_usd for fix in fixings}
         self._auctions: Final[dict[str, _OpenAuction]] = {}
         self._offers: Final[dict[str, tx.OfferOpen]] = {}
         """The fixed-price sales that have delivered nothing yet."""
@@ -133,7 +134,7 @@ class CurrentPrices:
         self.closed = closed_days(self._genesis, entries.get(kinds.HOLIDAYS))
         rates = (rate for _, rate in of_kind(entries, kinds.FX))
         for rate in sorted(rates, key=attrgetter("date")):
-            self._rates_e4[rate.currency or self._genesis.currency] = rate.rate_e4
+            self._rates[rate.currency or self._genesis.currency] = rate.per_usd
         steps: list[tuple[datetime.date, tx.Body]] = []
         for _, auction in of_kind(entries, kinds.AUCTION):
             self._auctions[auction.id] = _OpenAuction(
@@ -158,7 +159,7 @@ class CurrentPrices:
             case tx.HolidaysAdd():
                 self.closed = self.closed.union(body.dates)
             case tx.FxFixing():
-                self._rates_e4[body.currency or self._genesis.currency] = body.rate_e4
+                self._rates[body.currency or self._genesis.currency] = body.per_usd
             case tx.SeriesDefine():
                 self.series[body.id] = series_from_body(body)
             case tx.RateFixing() if body.series in self.series:
@@ -212,7 +213,7 @@ class CurrentPrices:
         """The latest quote of a series, at the latest exchange rate. It is None for a commodity
         that has had no price, or only one in US dollars while the home currency has no rate."""
         quote = self._latest.get(priced_name(self.series[id_])) or self.opening_quote(id_)
-        return quote.at_rate(self.per_usd_e4(self._genesis.currency)) if quote else None
+        return quote.at_rate(self.per_usd(self._genesis.currency)) if quote else None
 
     def opening_quote(self, id_: str) -> PriceQuote | None:
         """The quote of a series before any issue or fixing. One in US dollars needs ``at_rate``."""
@@ -231,9 +232,9 @@ class CurrentPrices:
         quote = self.quote(id_)
         return quotes.yield_on(self.series[id_], quote, self.today, self.closed) if quote else None
 
-    def per_usd_e4(self, currency: str) -> int | None:
+    def per_usd(self, currency: str) -> Fraction | None:
         """The latest rate of a currency, in units for a US dollar; None if it has had none."""
-        return UNIT_E4 if currency == USD else self._rates_e4.get(currency)
+        return DOLLAR_RATE if currency == USD else self._rates.get(currency)
 
     def value(self, id_: str, quantity: int) -> tuple[str, int] | None:
         """Today's value of ``quantity`` minor units of a series without accrued interest, as the
@@ -272,8 +273,8 @@ class CurrentPrices:
         """Convert minor units of a currency to US cents; None if the exchange rate is unknown."""
         if currency == USD:
             return amount
-        rate_e4 = self.per_usd_e4(currency)
-        if rate_e4 is None:
+        per_usd = self.per_usd(currency)
+        if per_usd is None:
             return None
         minor = self._genesis.minor_per_unit(currency)
-        return round_half_up(Fraction(100 * amount * UNIT_E4, rate_e4 * minor))
+        return round_half_up(Fraction(100 * amount, per_usd * minor))

@@ -10,6 +10,7 @@ explains.
 """
 
 import datetime
+from fractions import Fraction
 from typing import Annotated
 
 import msgspec
@@ -21,7 +22,7 @@ from nodes.ledger.conventions.calendar import (
     previous_business_day,
 )
 from nodes.ledger.conventions.currencies import CURRENCIES, PKR, USD
-from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4
+from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.instruments.quotes import fixing_at_rate
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.contract_calls import begin_contracts_day
@@ -32,7 +33,7 @@ from nodes.ledger.settlement.entitlement import (
 )
 from nodes.ledger.store.kinds import DAY, DAY_OPENED, DEBT_PRICE, PRICE
 from nodes.ledger.store.state import latest_fx_key
-from nodes.ledger.values.bodies import MIN_YIELD_E4, Body, Name, NewName
+from nodes.ledger.values.bodies import MIN_YIELD_E4, Body, Name, NewName, Text
 from nodes.ledger.values.codes import (
     E_CALENDAR,
     E_DATE,
@@ -43,6 +44,12 @@ from nodes.ledger.values.codes import (
     Refused,
 )
 from nodes.ledger.values.contract_records import LAST_CLOSE
+from nodes.ledger.values.exchange_rates import (
+    DOLLAR_RATE,
+    exact_field_problem,
+    rate_from,
+    stored_rate,
+)
 from nodes.ledger.values.records import MAX_RATE_E4, Day, DebtFix, FxFix, PriceFix
 
 __all__ = ["DayOpen", "FxFixing", "PriceFixing"]
@@ -100,7 +107,7 @@ class FxFixing(Body, frozen=True, kw_only=True, tag="FX_FIX"):
     """Sets the exchange rate of the current business day: units of a currency per USD, 10^-4."""
 
     DEAL = None
-    LINE = "set the exchange rate of {date} to {rate_e4}[ {currency}] per USD"
+    LINE = "set the exchange rate of {date} to {currency:rate}"
     TRAITS = ("dated", "operator", "daily", "routine", "empowers", "neutral")
     NOUN = RESTRAINT = None
 
@@ -109,8 +116,32 @@ class FxFixing(Body, frozen=True, kw_only=True, tag="FX_FIX"):
     rate_e4: Annotated[int, msgspec.Meta(gt=0, le=MAX_RATE_E4)]
     currency: NewName | msgspec.UnsetType = msgspec.UNSET
     """Left out: the home currency."""
+    exact_rate: Text | msgspec.UnsetType = msgspec.UNSET
+    """From rules version 14, set from a ``rate`` with more than four decimals: that rate to nine
+    significant digits, like "0.888731". Exports then show ``rate_e4`` rounded."""
+
+    def __post_init__(self) -> None:
+        if exact_field_problem(self.rate_e4, self.exact_rate):
+            raise ValueError("Expected no `exact_rate`, or else the `rate` in full, to nine digits")
+
+    @classmethod
+    def of(
+        cls,
+        date: datetime.date,
+        per_usd: Fraction,
+        currency: str | msgspec.UnsetType = msgspec.UNSET,
+    ) -> FxFixing:
+        """The fixing of a rate that has at most nine significant digits."""
+        rate_e4, exact_rate = stored_rate(per_usd)
+        return cls(date=date, rate_e4=rate_e4, currency=currency, exact_rate=exact_rate)
+
+    @property
+    def per_usd(self) -> Fraction:
+        return rate_from(self.rate_e4, self.exact_rate)
 
     def rules_needed(self) -> int:
+        if self.exact_rate is not msgspec.UNSET:
+            return RuleSet.exact_rates.since
         return self.SINCE if self.currency is msgspec.UNSET else RuleSet.any_currency.since
 
 
@@ -125,7 +156,7 @@ def fix_fx(ctx: TxContext, body: FxFixing) -> None:
     key = (*latest, _date_of_fixing(ctx, body.date))
     if ctx.get(key) is not None and not ctx.rules.market_prices:
         raise Refused(E_DUP, f"the rate of {body.date} is fixed")
-    fix = FxFix(date=body.date, rate_e4=body.rate_e4, currency=body.currency)
+    fix = FxFix.of(body.date, body.per_usd, body.currency)
     # The fixing is stored twice: under its date, and as the currency's latest.
     ctx.put(key, fix)
     ctx.put(latest, fix)
@@ -217,13 +248,20 @@ def current_fx(ctx: TxContext, currency: str = "") -> FxFix:
     """
     currency = currency or ctx.genesis.currency
     if currency == USD:
-        return FxFix(date=ctx.today(), rate_e4=UNIT_E4, currency=USD)
+        return FxFix.of(ctx.today(), DOLLAR_RATE, USD)
     fix = ctx.get(latest_fx_key(ctx.genesis, currency))
     oldest = _oldest_usable_date(ctx)
     if fix is None or fix.date < oldest:
         rate = "rate" if currency == PKR else f"rate of {currency} per {USD}"
         raise Refused(E_FX_STALE, f"no {rate} since {oldest}")
     return fix
+
+
+def note_fx(ctx: TxContext, fix: FxFix) -> None:
+    """Note in the receipt the rate at which an issue counts towards the cap."""
+    ctx.note("fx_e4", fix.rate_e4)
+    if fix.exact_rate:
+        ctx.note("exact_fx", fix.exact_rate)
 
 
 def current_price(ctx: TxContext, metal: str) -> PriceFix:

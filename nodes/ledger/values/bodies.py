@@ -150,7 +150,8 @@ class Body(msgspec.Struct, frozen=True, kw_only=True, tag_field="type", forbid_u
     It begins with a verb that takes an "s" in the third person ("accepts"). ``{field}`` inserts a
     field of the body, and a part in brackets is left out unless its fields are set.
     ``{field:owner}`` inserts an account's owner, and ``{field:foreign}`` treats the sender's own
-    account as unset. Any other word after the colon is the noun for a count.
+    account as unset. ``{currency:rate}`` inserts the exchange rate that a body fixes for it. Any
+    other word after the colon is the noun for a count.
     """
     SINCE: ClassVar[int] = RULES_V1
     """The rules version that introduces the type."""

@@ -8,6 +8,7 @@ denominators would grow with every trade between holdings of different exchange 
 """
 
 from collections.abc import Mapping
+from fractions import Fraction
 from typing import Final
 
 from nodes.ledger.rules import RuleSet
@@ -18,8 +19,9 @@ _NEGLIGIBLE_PARTS: Final = 10**9
 those parts must not add a cent to a total that is whole."""
 
 
-def parts_of(numerator: int, denominator: int, rules: RuleSet) -> int:
-    """The parts that an issue uses if it is worth ``numerator / denominator`` US cents."""
+def parts_of(cents: Fraction, rules: RuleSet) -> int:
+    """The parts that an issue uses if it is worth ``cents``."""
+    numerator, denominator = cents.as_integer_ratio()
     if rules.cap_rounded_once:
         return numerator * PARTS_PER_CENT // denominator
     return _divide_up(numerator, denominator) * PARTS_PER_CENT

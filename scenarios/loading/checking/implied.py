@@ -9,14 +9,14 @@ They are set once, on loading, so replacing the workloads later can't change the
 """
 
 from collections.abc import Iterable
-from decimal import Decimal
+from fractions import Fraction
 
 from msgspec.structs import replace
 
 from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.transactions import FxFixing
+from nodes.ledger.values.exchange_rates import DOLLAR_RATE, rate_decimal
 from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError
 from scenarios.loading.cross_field_rules.genesis import checked_genesis
@@ -39,8 +39,8 @@ def with_implied_settings(scenario: Scenario) -> tuple[Scenario, list[ScenarioEr
     if uncounted := series_without_usd_rate(scenario):
         genesis = make_genesis(scenario, keys)
         for series in (candidate for candidate in genesis.series if candidate.id in uncounted):
-            if rate_e4 := _opening_rate(scenario, genesis, series):
-                rated.append(SeriesSpec(id=series.id, per_usd=Decimal(rate_e4) / UNIT_E4))
+            if rate := _opening_rate(scenario, genesis, series):
+                rated.append(SeriesSpec(id=series.id, per_usd=rate_decimal(rate)))
             else:
                 message = (
                     f"the cap counts the opening holdings of {series.id}, but there is no rate of "
@@ -82,11 +82,11 @@ def series_without_usd_rate(scenario: Scenario) -> list[str]:
     ]
 
 
-def _opening_rate(scenario: Scenario, genesis: Genesis, series: Series) -> int:
-    """The dollar rate of a series' currency, times 10,000: the last one fixed by its issue date,
-    or else the first one after it. Returns 0 if the scenario has no rate."""
+def _opening_rate(scenario: Scenario, genesis: Genesis, series: Series) -> Fraction | None:
+    """The dollar rate of a series' currency: the last one fixed by its issue date,
+    or else the first one after it. Returns None if the scenario has no rate."""
     if series.currency == USD:
-        return UNIT_E4
+        return DOLLAR_RATE
     steps = outline(context_of(scenario, genesis, cheap_keys(scenario)))
     # Only a day's first fixing counts, because the holdings are older than a later one.
     planned: dict[object, FxFixing] = {}
@@ -94,16 +94,16 @@ def _opening_rate(scenario: Scenario, genesis: Genesis, series: Series) -> int:
         if isinstance(body, FxFixing):
             planned.setdefault((body.date, body.currency), body)
     fixings = [
-        *((fix.date, fix.rate_e4, fix.currency) for fix in genesis.fx_fixes),
-        *((fix.date, fix.rate_e4, fix.currency) for fix in planned.values()),
+        *((fix.date, fix.per_usd, fix.currency) for fix in genesis.fx_fixes),
+        *((fix.date, fix.per_usd, fix.currency) for fix in planned.values()),
     ]
     rates = sorted(
-        (day, rate_e4)
-        for day, rate_e4, currency in fixings
+        (day, rate)
+        for day, rate, currency in fixings
         if (currency or genesis.currency) == series.currency
     )
-    usable = [(day, rate_e4) for day, rate_e4 in rates if day <= series.issue_date] or rates[:1]
-    return usable[-1][1] if usable else 0
+    usable = [(day, rate) for day, rate in rates if day <= series.issue_date] or rates[:1]
+    return usable[-1][1] if usable else None
 
 
 def _cash_accounts(scenario: Scenario) -> list[AccountSpec]:

@@ -42,11 +42,13 @@ from scenarios.tables.genesis_spec import (
     PARTY_ROLES,
     AccountSpec,
     CrowdSpec,
+    FxSpec,
     GenesisSpec,
     PartySpec,
     SeriesSpec,
 )
 from scenarios.values.money import parse_amount
+from scenarios.values.quotes import has_fine_rate
 from scenarios.workload import Workload
 
 type Settings = dict[str, Any]
@@ -77,6 +79,9 @@ def with_rules_version(scenario: Scenario, schema: int, settings: Settings) -> S
     needed += (load.rules_needed() for _, load in entries("workload", scenario.workload, Workload))
     for _, series in entries("series", genesis.series, SeriesSpec):
         needed += _rules_needed_by(series)
+    for _, fix in entries("fx", genesis.fx, FxSpec):
+        if has_fine_rate([fix.pkr_per_usd, fix.per_usd]):
+            needed.append(RuleSet.exact_rates.since)
     accounts = entries("accounts", genesis.accounts, AccountSpec)
     names_cash_account = any(item.cash_account not in (None, item.id) for _, item in accounts)
     if names_cash_account or weekend_of(genesis.weekend) != USUAL_WEEKEND:
@@ -93,6 +98,8 @@ def _rules_needed_by(series: SeriesSpec) -> list[int]:
         needed.append(RuleSet.coupon_terms.since)
     if series.unit:
         needed.append(RuleSet.commodity_units.since)
+    if has_fine_rate([series.pkr_per_usd, series.per_usd]):
+        needed.append(RuleSet.exact_rates.since)
     return needed
 
 

@@ -18,7 +18,10 @@ from typing import Any, Final
 
 from nodes.ledger.conventions.currencies import CURRENCIES, PKR, UNIT_PLURALS
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.instruments.pricing import UNIT_E4
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.records import MINISTRY, SHARE_LIMITS
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.calendar.weekdays import WEEKDAYS
 from scenarios.errors import ScenarioError, did_you_mean, join, quoted, typo_hint, unknown
 from scenarios.market.cash_scale import with_scaled_cash
@@ -54,6 +57,7 @@ from scenarios.tables.genesis_spec import (
 from scenarios.tables.table import REGULATORS, means_regulator
 from scenarios.values.commodity_units import unit_named
 from scenarios.values.money import parse_amount, tokens_in_major_units, unknown_asset_hint
+from scenarios.values.quotes import require_rate_fits, rounded_price_e4, rounded_rate
 from scenarios.values.units import UnitError, in_dollars, ten_thousandths
 from scenarios.verbs.prices import MAX_COMMODITY_PRICE, MAX_DEBT_PRICE
 
@@ -149,13 +153,15 @@ def _own_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
 def _number_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
     """Report rates, prices and amounts that have a wrong range, precision or currency."""
     numbers: list[tuple[str, Any]] = [("genesis.policies.ncb_share", spec.policies.ncb_share)]
+    rates: dict[str, Decimal | None] = {}
     for path, series in entries("genesis.series", spec.series, SeriesSpec):
         numbers.append((f"{path}.coupon", series.coupon))
-        numbers.append((f"{path}.pkr_per_usd", series.pkr_per_usd))
-        numbers.append((f"{path}.per_usd", series.per_usd))
+        # A rate of 0 leaves the series out of the cap.
+        rates[f"{path}.pkr_per_usd"] = series.pkr_per_usd or None
+        rates[f"{path}.per_usd"] = series.per_usd or None
         highest = MAX_COMMODITY_PRICE if series.metal else MAX_DEBT_PRICE
         price = series.price if (dollars := in_dollars(series.price)) is None else dollars
-        yield from _outside({f"{path}.price": price}, "a price", Decimal("0.0001"), highest)
+        yield from _price_problems(f"{path}.price", price, "a price", highest)
         shares = {
             f"{path}.rules.{name}": getattr(series.rules, name, None)
             for name in SHARE_LIMITS.values()
@@ -166,11 +172,12 @@ def _number_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
             if isinstance(series.terms.tax, TaxSpec):
                 yield from _tax_problems(f"{path}.terms.tax", series.terms.tax)
     for path, fix in entries("genesis.fx", spec.fx, FxSpec):
-        numbers.append((f"{path}.pkr_per_usd", fix.pkr_per_usd))
+        rates[f"{path}.pkr_per_usd"] = fix.pkr_per_usd
         if fix.pkr_per_usd is None and not fix.per_usd:
             yield ScenarioError(f"{path}.per_usd", "missing")
         if isinstance(fix.per_usd, dict):
-            numbers += [(f"{path}.per_usd.{code}", rate) for code, rate in fix.per_usd.items()]
+            rates |= {f"{path}.per_usd.{code}": rate for code, rate in fix.per_usd.items()}
+    yield from _exchange_rate_problems(rates, spec)
     for path, number in numbers:
         if isinstance(number, int | Decimal):
             yield from _fixed_point_problems(path, number)
@@ -216,12 +223,36 @@ def _tax_problems(path: str, tax: TaxSpec) -> Iterator[ScenarioError]:
         for party, rate in tax.holders.items():
             rates[join(f"{path}.holders", party)] = rate
     yield from _outside(rates, "a percentage", 0, 100)
-    price = {f"{path}.issue_price": tax.issue_price}
-    yield from _outside(price, "a price per 100", Decimal("0.0001"), 100_000)
+    yield from _price_problems(f"{path}.issue_price", tax.issue_price, "a price per 100", 100_000)
+
+
+def _price_problems(path: str, price: object, what: str, highest: int) -> Iterator[ScenarioError]:
+    """Report a price that is out of range once it is rounded."""
+    try:
+        if (
+            isinstance(price, int | Decimal)
+            and not 0 < rounded_price_e4(price) <= highest * UNIT_E4
+        ):
+            raise UnitError(f"expected {what} from 0.0001 to {highest}")
+    except UnitError as error:
+        yield ScenarioError(path, f"{error}, got {price}")
+
+
+def _exchange_rate_problems(
+    rates: dict[str, Decimal | None], spec: GenesisSpec
+) -> Iterator[ScenarioError]:
+    """Report the exchange rates, by path, that the chain's first rules can't hold."""
+    version = spec.rules_version if isinstance(spec.rules_version, int) else LATEST_RULES
+    for path, rate in rates.items():
+        try:
+            if isinstance(rate, int | Decimal):
+                require_rate_fits(rounded_rate(rate), RuleSet(version))
+        except UnitError as error:
+            yield ScenarioError(path, f"{error}, got {rate}")
 
 
 def _outside(
-    numbers: dict[str, Decimal | None], what: str, low: int | Decimal, high: int
+    numbers: dict[str, Decimal | None], what: str, low: int, high: int
 ) -> Iterator[ScenarioError]:
     """Report the numbers, by path, that are out of range or have more than four decimals."""
     for place, number in numbers.items():

@@ -12,7 +12,7 @@ from nodes.ledger.conventions.currencies import USD
 from scenarios.tables.genesis_spec import currency_unless_home
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
 from scenarios.verbs.parts import Part, authority, named_series
-from scenarios.verbs.prices import stated_rate_e4
+from scenarios.verbs.prices import stated_rate
 from scenarios.verbs.spec import Verb, VerbError
 
 
@@ -38,8 +38,7 @@ def _rate_fixing(verb: Verb, day: datetime.date, home: str) -> tx.FxFixing:
     if verb.per_usd is None or (verb.price, verb.yield_) != (None, None):
         problem = f"{currency} is a currency; give `per_usd`, its units for a US dollar"
         raise VerbError("per_usd", f"{problem}, and no `price` or `yield`")
-    rate_e4 = stated_rate_e4(verb.per_usd)
-    return tx.FxFixing(date=day, rate_e4=rate_e4, currency=currency_unless_home(currency, home))
+    return tx.FxFixing.of(day, stated_rate(verb.per_usd), currency_unless_home(currency, home))
 
 
 FIX: Final = VerbKind(

@@ -96,7 +96,7 @@ def open_days(plan: Plan) -> None:
         cycle = Cycle(plan, day * ROUNDS_PER_DAY)
         cycle.put(sbp, tx.DayOpen(date=cycle.today))
         # The dollar costs 270 to 290 in the home currency; rates are in ten-thousandths.
-        fixing = tx.FxFixing(date=cycle.today, rate_e4=plan.stream.between(2_700_000, 2_900_000))
+        fixing = tx.FxFixing.of(cycle.today, plan.rate_between(2_700_000, 2_900_000))
         if cycle.misses() and plan.one_in(3):  # sent with the opening, so it may arrive too early
             cycle.add(sbp, fixing)
         elif not (cycle.misses() and plan.one_in(4)):  # a few days get no fixing at all
@@ -104,14 +104,14 @@ def open_days(plan: Plan) -> None:
             cycle.put(sbp, fixing)
             for currency in plan.genesis.currencies:
                 if currency not in (plan.genesis.currency, USD):
-                    rate_e4 = plan.stream.between(3_000, 1_600_000)
-                    cycle.put(sbp, replace(fixing, rate_e4=rate_e4, currency=currency))
+                    rate = plan.rate_between(3_000, 1_600_000)
+                    cycle.put(sbp, tx.FxFixing.of(cycle.today, rate, currency))
             # Sometimes fix the rate a second time, or for an unknown currency.
             if plan.one_in(4):
                 cycle.wrong(
                     sbp,
                     [
-                        replace(fixing, rate_e4=fixing.rate_e4 + 1),
+                        tx.FxFixing(date=cycle.today, rate_e4=fixing.rate_e4 + 1),
                         replace(fixing, currency=plan.pick(USD, UNKNOWN)),
                     ],
                 )

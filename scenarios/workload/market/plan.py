@@ -7,13 +7,16 @@ deal, share a ``Plan``: they add drafts to it, and take random choices and fresh
 
 from collections.abc import Sequence
 from datetime import date
+from fractions import Fraction
 from typing import Final
 
 import msgspec
 
 from nodes.ledger.conventions.calendar import next_business_day
+from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.rules import Rule
 from nodes.ledger.transactions import AnyBody, Transaction
+from nodes.ledger.values.exchange_rates import rate_decimal
 from scenarios.support.rng import PPM
 from scenarios.values.derived_ids import opening_ids
 from scenarios.workload.approvals import Approving, approved
@@ -67,6 +70,7 @@ class Plan:
         self.participants: Final = participants
         self.near_misses: Final = near_misses
         self.stream: Final = context.stream("market")
+        self._rate_digits: Final = context.stream("market/rate digits")
         self._timetable: Final = context.timetable(start_us)
         # The counts of rounds and of days are both rounded up.
         count = -(-self._timetable.within(start_us, stop_us) * ROUNDS_PER_DAY // context.day_us)
@@ -137,6 +141,13 @@ class Plan:
         always yes if the ledger's version has the feature, and otherwise 1 time in 8, to test the
         refusal."""
         return self.genesis.rules_version >= rule.since or self.one_in(8)
+
+    def rate_between(self, low_e4: int, high_e4: int) -> Fraction:
+        """Draw an exchange rate. Half have nine significant digits, if the rules keep those."""
+        rate = Fraction(self.stream.between(low_e4, high_e4), UNIT_E4)
+        if self.genesis.rules.exact_rates and self._rate_digits.bits(1):
+            rate += Fraction(self._rate_digits.below(PPM), PPM * UNIT_E4)
+        return Fraction(rate_decimal(rate))
 
     def one_in(self, count: int) -> bool:
         return self.stream.chance(PPM // count)

@@ -42,7 +42,7 @@ def test_currencies_are_added_only_at_a_stated_rate():
     assert list(map(figures, apart)) == [("EUR", 6500_00, 3500_00, 0), ("USD", 8000_00, 8000_00, 0)]
     found = money(halt, RATE)
     assert list(map(figures, found.impacts)) == [("EUR", 13_700_00, 10_700_00, 0)]
-    assert next(wording.impact(found)).endswith("currencies are added at 1 USD = 0.9 EUR")
+    assert next(wording.impact(found)).endswith("currencies are added at 1.1111111 USD per EUR")
 
 
 def test_money_that_is_held_up_at_the_end_makes_the_figure_a_lower_bound():

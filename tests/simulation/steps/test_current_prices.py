@@ -18,43 +18,13 @@ from nodes.ledger.succession import successor_of
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.loading.user_notation.scenario_toml import resolved_toml
 from scenarios.plan.context import cheap_context
-from scenarios.plan.order import body_of
-from scenarios.plan.submissions import plan_of
+from tests.simulation.steps.quoted_market import fix, market, planned
 from tests.simulation.steps.vault_market import after, receipts
 from tests.unit.testing.markets import saved_digest
 
-MARKET = """
-schema = 6
-name = "prices"
-duration = "140s"
-calendar = { start = 2027-03-01, day = "20s" }  # a Monday
-consensus.signatures = "fast"
-[genesis]
-include = "none"
-currencies = ["USD", "EUR"]
-policies.programme_cap = "100m USD"
-parties = [
-  { id = "dmo", role = "ministry" },
-  { id = "cb", role = "central-bank" },
-  { id = "vault", role = "vault" },
-  { id = "north", role = "bank", balance = ["50m USD"] },
-  { id = "south", role = "bank", balance = ["50m USD"] },
-]
-series = [
-  { id = "GOLD", instrument = "commodity", price = "2000 USD" },
-  { id = "BILL", instrument = "bill", issue_date = 2027-03-01, maturity_date = 2027-05-31 },
-  { id = "BOND", instrument = "bond", coupon = 10, issue_date = 2027-03-01, maturity_date = 2032-03-01 },
-]
-"""  # noqa: E501
 AMOUNTS = {"GOLD": "1 oz GOLD", "BILL": "10000 USD BILL", "BOND": "10000 USD BOND"}
 DAYS = {"kind": "days", "per_usd": {"EUR": 280}}
 DAILY_GOLD = {"kind": "commodity", "series": "GOLD", "price": 3000}
-
-
-def market(*steps: dict, workload: tuple[dict, ...] = (), **genesis) -> dict:
-    document = tomllib.loads(MARKET, parse_float=Decimal)
-    document["genesis"] |= genesis
-    return document | {"steps": list(steps), "workload": list(workload)}
 
 
 def issue(at: str, series: str, **fields) -> dict:
@@ -63,14 +33,6 @@ def issue(at: str, series: str, **fields) -> dict:
 
 def sale(at: str, series: str, **fields) -> dict:
     return {"at": at, "sell": AMOUNTS[series], "from": "north", "to": "south"} | fields
-
-
-def fix(at: str, asset: str, **fields) -> dict:
-    return {"at": at, "fix": asset} | fields
-
-
-def planned[B](document: dict, type_: type[B]) -> list[B]:
-    return [body for body in map(body_of, plan_of(load(document))) if isinstance(body, type_)]
 
 
 def cents_paid(document: dict) -> list[int]:
@@ -160,7 +122,7 @@ def test_a_reader_of_the_chain_finds_the_prices_that_the_plan_used():
     net = after("75s", document)
     prices = prices_on_chain(net, document)
     assert [prices.value_cents("BILL", 1_000_000)] == cents_paid(document)
-    assert (prices.value_cents("GOLD", 1_000), prices.per_usd_e4("EUR")) == (440_000, 3_100_000)
+    assert (prices.value_cents("GOLD", 1_000), prices.per_usd("EUR")) == (440_000, 310)
     net.check()
 
 
@@ -437,7 +399,7 @@ def test_a_successor_starts_with_the_last_prices_of_its_predecessor(name):
     )
     old = prices_on_chain(net, document)
     new = CurrentPrices(successor_of(genesis, last, genesis.validators, {}))
-    assert (new.today, new.per_usd_e4("EUR")) == (old.today, old.per_usd_e4("EUR"))
+    assert (new.today, new.per_usd("EUR")) == (old.today, old.per_usd("EUR"))
     for series in ("GOLD", "BILL", "BOND"):
         # A genesis keeps four decimals of a price.
         assert abs(new.price_e4(series) - old.price_e4(series)) < 1, series

@@ -77,15 +77,12 @@ def test_wrong_order_currency_and_rate_of_changes_are_all_reported():
     assert paths == {"[0].per_usd.EGP", "[1].date", "[1].per_usd"}
 
 
-@pytest.mark.parametrize(
-    ("rate", "message"),
-    [("0", "expected a rate above zero"), ("100000.0001", "expected a rate of at most 100,000")],
-)
-def test_rate_out_of_range_is_reported_with_the_limit_that_it_breaks(rate, message):
+@pytest.mark.parametrize("rate", ["0", "0.000009", "100000.0001"])
+def test_rate_out_of_range_is_reported_with_the_limits(rate):
     with pytest.raises(ScenarioErrors) as caught:
         fixings(TEXT, f"workload[0].per_usd.EGP={rate}")
     [error] = caught.value.errors
-    assert message in str(error)
+    assert "expected a rate from 0.00001 to 100,000" in str(error)
 
 
 def test_highest_rate_is_accepted():

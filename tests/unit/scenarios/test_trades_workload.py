@@ -131,7 +131,7 @@ def test_saved_programme_reloads_equal():
         ('"4000 USD"', '"4000 EUR"', "genesis.series[2].price", "home currency, USD"),
         ('"4000 USD"', '"98%"', "genesis.series[2].price", "price of one unit"),
         ('"4000 USD"', "0", "genesis.series[2].price", "from 0.0001"),
-        ("98.8", "98.12345", "genesis.series[0].price", "four decimals"),
+        ("98.8", '"0.00004%"', "genesis.series[0].price", "four decimals"),
         ("98.8", '"98 USD"', "genesis.series[0].price", "98 USD"),
         ("399,000 tonnes WHEAT", "1 oz SILVER", "steps[5].for", "a `price` on the series SILVER"),
         ("399,000 tonnes WHEAT", "1 USD", "steps[5].for", "the buyer pays"),

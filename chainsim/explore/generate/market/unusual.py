@@ -78,10 +78,20 @@ def with_unusual_genesis(scenario: Scenario) -> Scenario:
         spec = _with_banks_as_clients(spec, stream)
     if not stream.below(ODDS):
         spec = _with_untrusted_role(spec, stream)
+    if rules.exact_rates and not stream.below(ODDS):
+        spec = replace(spec, series=tuple(_with_finer_rate(old, stream) for old in spec.series))
     if spec is scenario.genesis:
         return scenario
     changed = replace(scenario, genesis=spec)
     return changed if checked_genesis(changed, cheap_keys(changed))[0] else scenario
+
+
+def _with_finer_rate(series: SeriesSpec, stream: Stream) -> SeriesSpec:
+    """Give six decimals to the exchange rate at which a series' opening holdings count."""
+    rate = series.per_usd or series.pkr_per_usd
+    if not rate:
+        return series
+    return replace(series, per_usd=rate + Decimal(stream.between(1, 99)).scaleb(-6))
 
 
 def _with_other_terms(series: SeriesSpec, rules: RuleSet, stream: Stream) -> SeriesSpec:

@@ -10,7 +10,7 @@ occurs in both happens *anyway*. A run is *cut short* if it stopped before its p
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from decimal import Decimal
+from fractions import Fraction
 from functools import partial
 from typing import Final, NamedTuple, get_args
 
@@ -37,10 +37,12 @@ from chainsim.results.values.money.totals import (
 )
 from chainsim.results.wording.changes import brief_cause
 from chainsim.results.wording.settlements import format_amount, format_rounded_amount, on_time
+from chainsim.support.text.exchange_rates import rate_text
 from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.scales import Scale, scale_of
 from nodes.ledger import transactions as tx
+from nodes.ledger.conventions.currencies import USD
 
 HEADINGS: Final[dict[Column, str]] = {column: column.replace("_", " ") for column in COLUMNS}
 
@@ -462,16 +464,16 @@ def urgent(summary: Settlements) -> Iterator[str]:
         yield words
 
 
-def exchange_rate_phrase(per_usd_e4: Mapping[str, int]) -> str:
+def exchange_rate_phrase(per_usd_e4: Mapping[str, float]) -> str:
     """Returns a phrase on the exchange rates at which currencies were added, or else "".
     ``per_usd_e4`` has each currency's units per US dollar, times 10,000."""
     return f"currencies are added at {usd_rates(per_usd_e4)}" if per_usd_e4 else ""
 
 
-def usd_rates(per_usd_e4: Mapping[str, int]) -> str:
-    """Formats the rates of ``exchange_rate_phrase`` alone: ``1 USD = 157.1 PKR``."""
-    rates = (f"{Decimal(e4).scaleb(-4).normalize():,f} {code}" for code, e4 in per_usd_e4.items())
-    return f"1 USD = {' = '.join(rates)}"
+def usd_rates(per_usd_e4: Mapping[str, float]) -> str:
+    """Formats the rates of ``exchange_rate_phrase`` alone: ``157.1 PKR per USD``."""
+    rates = {code: Fraction(str(rate_e4)) / 10_000 for code, rate_e4 in per_usd_e4.items()}
+    return " and ".join(rate_text(rate, code, USD) for code, rate in rates.items())
 
 
 def waits(held: HoldUp) -> str:

@@ -24,7 +24,7 @@ from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.money.totals import Impact
-from chainsim.results.values.money.valuation import Valuation
+from chainsim.results.values.money.valuation import Valuation, rate_in_e4
 from chainsim.results.values.spans import NEVER_US, Spans
 from nodes.ledger.conventions.currencies import USD
 from scenarios.plan.attackers import client_parties
@@ -77,7 +77,9 @@ class _Tally:
             still_open=round(self.still_open),
             at_least=self.has_unknown or bool(self.still_open),
             is_unsettled=self.is_unsettled,
-            per_usd_e4={code: valuation.per_usd_e4[code] for code in sorted(converted - {USD})},
+            per_usd_e4={
+                code: rate_in_e4(valuation.per_usd[code]) for code in sorted(converted - {USD})
+            },
             value_failed=round(self.value) - round(self.late),
             value_late=round(self.late),
             value_escaped=round(self.escaped),

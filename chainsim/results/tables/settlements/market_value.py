@@ -153,7 +153,7 @@ class MarketValues:
         match body:
             case tx.FxFixing():
                 currency = body.currency or self._home
-                return None if body.rate_e4 == prices.per_usd_e4(currency) else ("rate", currency)
+                return None if body.per_usd == prices.per_usd(currency) else ("rate", currency)
             case tx.PriceFixing(metal=str(metal)):
                 tokens = (series.id for series in prices.series.values() if series.metal == metal)
                 current = (round_half_up(Fraction(prices.price_e4(id_) or 0)) for id_ in tokens)

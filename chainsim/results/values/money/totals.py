@@ -158,7 +158,7 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the first two values are lower bounds, because of open rows or unknown amounts."""
     is_unsettled: bool = False
     """Whether the faults held up rows that can still settle, and will need liquidity then."""
-    per_usd_e4: dict[str, int] = {}
+    per_usd_e4: dict[str, int | float] = {}
     """The rates at which other currencies were converted, in 10^-4 units for a US dollar."""
     value_failed: int | msgspec.UnsetType = msgspec.UNSET
     value_late: int | msgspec.UnsetType = msgspec.UNSET

@@ -23,18 +23,18 @@ class Valuation:
         self.home: Final = currency or genesis.currency
         self.currencies: Final = genesis.currencies
         self._decimals: Final = token_decimals(genesis)
-        self.per_usd_e4: Final = {} if currency else stated_usd_rates(scenario.workload, genesis)
-        """The units of each convertible currency that a US dollar buys, times 10,000."""
+        self.per_usd: Final = {} if currency else stated_usd_rates(scenario.workload, genesis)
+        """The units of each convertible currency that a US dollar buys."""
 
     def unit_of(self, asset: str) -> str:
         """The asset in which amounts of ``asset`` count: the home currency, or else itself."""
-        return self.home if asset in self.per_usd_e4 else asset
+        return self.home if asset in self.per_usd else asset
 
     def worth(self, minor: int, asset: str) -> Fraction:
         """The exact value of an amount, in minor units of ``unit_of(asset)``."""
-        if asset not in self.per_usd_e4:
+        if asset not in self.per_usd:
             return Fraction(minor)
-        return Fraction(minor * self._per_usd(self.home), self._per_usd(asset))
+        return minor * self._minor_per_usd(self.home) / self._minor_per_usd(asset)
 
     def total(self, amounts: Mapping[str, int]) -> Fraction:
         """The exact value of amounts by asset, which all count in one unit."""
@@ -46,7 +46,13 @@ class Valuation:
             units, key=lambda unit: (unit != self.home, unit not in self.currencies, unit)
         )
 
-    def _per_usd(self, currency: str) -> int:
-        """The minor units of a currency that a US dollar buys, times 10,000."""
+    def _minor_per_usd(self, currency: str) -> Fraction:
+        """The minor units of a currency that a US dollar buys."""
         scale: int = 10 ** decimal_places_of(currency, self._decimals)
-        return self.per_usd_e4[currency] * scale
+        return self.per_usd[currency] * scale
+
+
+def rate_in_e4(per_usd: Fraction) -> int | float:
+    """A rate times 10,000, as results store it in JSON. A float holds its nine digits exactly."""
+    scaled = per_usd * 10_000
+    return int(scaled) if scaled.is_integer() else float(scaled)

@@ -165,7 +165,7 @@ def _cents(minor: int, currency: Currency) -> int | None:
     """An amount in US cents; None if it is in dollars already, or there is no exchange rate."""
     if currency.code == USD or not currency.per_usd_e4:
         return None
-    minor_per_usd_e4: int = currency.per_usd_e4 * 10**currency.decimals
+    minor_per_usd_e4: float = currency.per_usd_e4 * 10**currency.decimals
     return round(minor * 100 * 10**4 / minor_per_usd_e4)
 
 

@@ -64,7 +64,7 @@ def test_bid_file_parses_equally_in_all_encodings_and_layouts(
             BID_FILE.replace("250.500", "#DIV/0!"),
             'line 3, column 2: expected a number, got "#DIV/0!"',
         ),
-        (BID_FILE.replace("94.1", "94.12345"), "line 3, column 3: expected at most four decimals"),
+        (BID_FILE.replace("94.1", "0.00004"), "line 3, column 3: the ledger keeps four decimals"),
         (BID_FILE.replace("94.1", '"94,1"'), '"95.6713" and "94,1" use different decimal marks'),
         (
             BID_FILE.replace("\n2,", "\n1,"),

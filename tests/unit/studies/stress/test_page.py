@@ -86,7 +86,7 @@ def test_page_has_the_remedy_the_findings_the_details_and_the_method_in_this_ord
         "birch none 8,000.00",
         "Principle 17",
         "was completed” was missed in 1 of 1.",
-        "1 USD = 0.9 EUR",
+        "1.1111111 USD per EUR",
     ):
         assert part in text
         text = text.partition(part)[2]

@@ -21,7 +21,7 @@ from nodes.ledger.values.receipts import SYSTEM_TYPES
 from tests.unit.ledger.samples import ALL
 from tests.unit.ledger.support import GENESIS, Desk, money
 
-SUBJECTS = Subjects(Units({"T1": "PKR"}), {"a/cash": "a", "a/own": "a", "b/cash": "b"})
+SUBJECTS = Subjects(Units({"T1": "PKR"}), {"a/cash": "a", "a/own": "a", "b/cash": "b"}, "PKR")
 PAYMENT = {"source": "a/cash", "target": "b/cash", "amount": money(22755)}
 
 
