@@ -39,7 +39,7 @@ def drawn_market(seed: int) -> dict:
             {"fix": "GOLD", "price": f"{draw.between(70, 190)} USD"},
             {"fix": draw.pick(("LONG", "BOND")), "price": draw.between(90, 102)},
             {"fix": draw.pick(("LONG", "BOND")), "yield": f"{draw.between(1, 14)}%"},
-            {"fix": "EUR", "per_usd": draw.between(70, 130) / 100},
+            {"fix": "EUR", "per_usd": draw.between(700_000, 1_300_000) / 10**6},
         )
         verb = draw.pick((*verbs, *verbs, stock, draw.pick(fixings), draw.pick(fixings)))
         steps.append(verb | {"at": f"{second}s", "expect_code": "any", "wait": False})
@@ -92,6 +92,13 @@ def drawn_market(seed: int) -> dict:
     }
 
 
+def rate_e4_of(fields: dict, name: str) -> Fraction:
+    """An exported exchange rate in ten-thousandths, with all its digits; 0 if there is none."""
+    if exact := fields.get(f"exact_{name}"):
+        return Fraction(exact) * 10_000
+    return Fraction(fields.get(f"{name}_e4", 0))
+
+
 class Peaks(NamedTuple):
     cap_cents: Fraction
     value_cents: float
@@ -117,14 +124,14 @@ class Recount:
             account, asset, amount = opening["account"], opening["asset"], opening["amount"]
             if asset in self.series:
                 self.held[asset][account] += amount
-                if rate := opening.get("fx_rate_e4"):
+                if rate := rate_e4_of(opening, "fx_rate"):
                     self.cents[asset][account] += Fraction(amount * 10_000, rate)
                     self.roundings += 1
 
     def learn(self, type_: str, body: dict) -> None:
         """Follows an accepted transaction, apart from its postings."""
         if type_ == "FX_FIX":
-            self.rates[body.get("currency") or self.home] = body["rate_e4"]
+            self.rates[body.get("currency") or self.home] = rate_e4_of(body, "rate")
         elif type_ == "PRICE_FIX" and "metal" in body:
             self.prices[body["metal"]] = body
         elif type_ == "SERIES_DEFINE":

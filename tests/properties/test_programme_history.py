@@ -17,7 +17,7 @@ import chainsim
 from chainsim.cli.study_run.export import command as export
 from tests.cases import sized
 from tests.properties.price_recount import PriceRecount
-from tests.properties.programme_recount import PPM, Peaks, Recount, drawn_market, read
+from tests.properties.programme_recount import PPM, Peaks, Recount, drawn_market, rate_e4_of, read
 
 pytestmark = pytest.mark.slow
 
@@ -33,7 +33,7 @@ class Changes:
         recount = self.recount
         if type_ == "FX_FIX":
             currency = body.get("currency") or recount.home
-            return currency if body["rate_e4"] != recount.rates.get(currency) else None
+            return currency if rate_e4_of(body, "rate") != recount.rates.get(currency) else None
         if type_ == "PRICE_FIX" and "metal" in body and recount.market:
             price = recount.market_value("GOLD")[0] or 0
             return body["metal"] if body["price_e4"] != round(price * 10_000) else None
