@@ -11,6 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.chain import queries
+from chainsim.chain.browse.gain_screen import gains_section
 from chainsim.chain.browse.layout import Section
 from chainsim.chain.browse.programme import stored_programme
 from chainsim.chain.browse.programme_history import CapUse, history_in
@@ -63,6 +64,8 @@ class LedgerMeasures(msgspec.Struct, frozen=True):
     """The highest market value of each of those days; empty if the prices are unknown."""
     prices: Sequence[Section] = ()
     """The table of the tokens' prices and market values, which ``programme`` also includes."""
+    gains: Sequence[Section] = ()
+    """Likewise, the table of the holders' gains and losses; empty if no price has moved."""
 
 
 EMPTY = LedgerMeasures((), (), (), 0)
@@ -125,6 +128,7 @@ def read_ledger_measures(
         cap_use=cap_use,
         daily_value_cents=values.daily_cents if values else (),
         prices=[prices] if prices and prices.rows else (),
+        gains=[gains_section(programme, None)] if programme and programme.gains else (),
     )
 
 

@@ -6,10 +6,12 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
+from msgspec.structs import replace
 
 import chainsim
-from chainsim.chain.browse.gain_screen import TITLE
+from chainsim.chain.browse.gain_screen import TITLE, gains_section
 from chainsim.chain.browse.gains import GainCounter
+from chainsim.chain.browse.token_values import dollars
 from chainsim.report.wording.outcome.above_cap import above_cap_clause
 from nodes.ledger import transactions as tx
 from tests.unit.chain.browse.priced_market import market
@@ -68,6 +70,18 @@ def test_fixings_and_trades_within_a_country_cost_no_valuation():
         counter.post("GOLD", "DE", 1)
     counter.gains()
     assert prices.values_cents.call_count == 2
+
+
+def test_a_table_that_is_too_long_sums_up_the_smallest_countries():
+    programme = chainsim.open_run(STORED).chain.programme()
+    gold = programme.gains[-1]
+    gains = tuple(replace(gold, country=f"C{size}", gain=dollars(size)) for size in range(1, 10))
+    programme = replace(programme, gains=gains)
+    assert len(gains_section(programme, None).rows) == 10
+    assert gains_section(programme, 6).rows[-2:] == [
+        ("", "C7", "+0.07 USD"),
+        ("", "6 others", "+0.21 USD"),
+    ]
 
 
 def test_each_breach_adds_its_cause_and_a_token_that_fell_is_none():
