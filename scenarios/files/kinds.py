@@ -24,6 +24,7 @@ from scenarios.files.holdings.participant_columns import is_participant_list
 from scenarios.files.holdings.participants import read_participants
 from scenarios.files.logs.log import log
 from scenarios.files.options import OF_TABLES, Reading
+from scenarios.files.prices.values import price_fields
 from scenarios.files.quantities.amounts import money
 from scenarios.files.quantities.money_words import MONEY
 from scenarios.files.quantities.weights import Weights, weight_words
@@ -180,6 +181,7 @@ KINDS: Final[dict[str, Callable[[list[Sheet], Reading], Content]]] = {
     "steps": _read_steps,
     "log": _read_log,
     "calendar": lambda sheets, options: holiday_content(holidays(sheets, options), options),
+    "prices": lambda sheets, options: Content(price_fields(sheets, options)),
     "latency": lambda sheets, options: Content(matrix.latencies(sheets, options)),
 }
 
@@ -192,6 +194,7 @@ OPTIONS: Final = {
     "steps": (*_OF_AMOUNTS, "names"),
     "log": (*_OF_AMOUNTS, *_OF_LOGS),
     "calendar": (*OF_TABLES, "dates", "ends"),
+    "prices": (*(name for name in OF_TABLES if name != "defaults"), "decimal", "dates"),
     "latency": matrix.OPTIONS,
 }
 """The options that have an effect on each kind of table."""

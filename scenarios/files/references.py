@@ -66,7 +66,8 @@ def data_file_advice(path: str) -> str:
     if name.lower().endswith(".ics"):
         return f'{text}genesis.calendar = "{name}"'
     others = (
-        "genesis.parties, genesis.calendar, network.latency, or a workload's rows, bids or steps"
+        "genesis.parties, genesis.calendar, network.latency, or a workload's rows, bids, steps "
+        "or file of prices"
     )
     return f'{text}genesis.balances = "{name}", or likewise as {others}'
 
@@ -82,6 +83,8 @@ def _names_files(table: dict[str, Any], key: str, _path: str, kind: str) -> bool
         return any(isinstance(item, str | dict) for item in value)
     if kind == "parties" and isinstance(value, list):
         return any(map(is_file_reference, value))
+    if kind == "prices":
+        return isinstance(value, str) or is_file_reference(value)
     if kind == "calendar" and is_country_or_market(value):
         return True
     return is_file_reference(value)
@@ -107,3 +110,5 @@ def _places(document: dict[str, Any]) -> Iterator[tuple[dict[str, Any], str, str
         for key, kind in (("bids", "bids"), ("steps", "steps"), ("rows", "log")):
             if key in table:
                 yield table, key, f"{path}.{key}", kind
+        if table.get("kind") == "prices" and "file" in table:
+            yield table, "file", f"{path}.file", "prices"

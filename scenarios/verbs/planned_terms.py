@@ -105,7 +105,7 @@ class PlannedTerms:
         """The current price on ``day``, as reports have it; None for a commodity without one."""
         if not self.follows_market(series, moment.sent_us):
             return self.fixings.usual_e4(series, moment.due_us)
-        quote = self._quote(series, moment)
+        quote = self.quote(series, moment)
         if quote is None:
             return None
         key = self.in_force(series, moment), quote, day
@@ -126,19 +126,19 @@ class PlannedTerms:
         if is_price_change(verb.price):
             if series.metal:
                 self.require_rate(series, moment)
-            current = self._quote(series, moment)
+            current = self.quote(series, moment)
         in_force = self.in_force(series, moment)
         return stated_fixing(self._surroundings, self._rates, verb, in_force, moment, current)
 
     def repeated_fixing(self, series: Series, moment: Moment) -> tx.PriceFixing | None:
         """The fixing that would repeat a commodity's current price; None if it has none."""
-        quote, day = self._quote(series, moment), self._surroundings.date_at(moment.sent_us)
+        quote, day = self.quote(series, moment), self._surroundings.date_at(moment.sent_us)
         return commodity_fixing(series, day, quote) if quote else None
 
     def require_rate(self, series: Series, moment: Moment) -> None:
         """Raise ``VerbError`` if a commodity has only its opening price in US dollars, and no rate
         to convert that."""
-        if self._opening.opening_quote(series.id) and not self._quote(series, moment):
+        if self._opening.opening_quote(series.id) and not self.quote(series, moment):
             home = self._surroundings.genesis.currency
             problem = f"{series.id} is priced in USD, but {home} has no rate against USD yet"
             raise VerbError("price", f"{problem}; first fix its `per_usd`")
@@ -152,7 +152,7 @@ class PlannedTerms:
         """Whether a series has its current price at a time, and not that of the older rules."""
         return self._surroundings.genesis.rules.market_prices or self.is_fixed(series, at_us)
 
-    def _quote(self, series: Series, moment: Moment) -> PriceQuote | None:
+    def quote(self, series: Series, moment: Moment) -> PriceQuote | None:
         """A series' quote at ``moment``, at the exchange rate of that moment."""
         if not self.follows_market(series, moment.sent_us):
             price_e4 = self.fixings.usual_e4(series, moment.due_us)

@@ -119,6 +119,14 @@ class Planner:
         if tx.TYPES[type(body)] in REGISTERED_TYPES:
             self.governance.note(change)
 
+    def note_fixing(self, verb: Verb) -> None:
+        """Take account of a ``fix`` that another planner expands: its value, id and time."""
+        assert verb.at is not None
+        with suppress(VerbError):  # The other planner reports it.
+            self.terms.note(DueVerb(verb, verb.at))
+        self._counts[verb.kind] += 1
+        self._reserve_instant_us(self._planning.surroundings.after_fixings_us(verb.at))
+
     def plan(self, verb: Verb, default_us: int = 0) -> Expansion:
         """Plan a verb's transactions, beginning at its ``at`` or else at ``default_us``.
 

@@ -32,6 +32,7 @@ from scenarios.workload.log import Log
 from scenarios.workload.market import Market
 from scenarios.workload.offer import Offer
 from scenarios.workload.onboarding import Onboarding
+from scenarios.workload.prices import Prices
 from scenarios.workload.requests import Requests
 from scenarios.workload.script import Script
 from scenarios.workload.trades import Trades
@@ -53,6 +54,7 @@ WORKLOADS: Final[dict[str, type[Workload]]] = {
     "trades": Trades,
     "intraday-credit": IntradayCredit,
     "commodity": Commodity,
+    "prices": Prices,
     "onboarding": Onboarding,
     "evidence": EvidenceDesk,
     "market": Market,

@@ -20,6 +20,7 @@ from scenarios.workload.coupons import Coupons
 from scenarios.workload.days import Days
 from scenarios.workload.offer import Offer
 from scenarios.workload.onboarding import Onboarding
+from scenarios.workload.prices import Prices
 from scenarios.workload.script import Script
 from scenarios.workload.verbs import Verbs
 
@@ -95,5 +96,5 @@ def _steps(workload: Workload, context: Context, types: tuple[str, ...]) -> Iter
     elif isinstance(workload, Onboarding):
         if "PARTY_REGISTER" in types:
             yield from workload.submissions(context)
-    elif isinstance(workload, Days | Auction | Commodity | Coupons | Verbs):
+    elif isinstance(workload, Days | Auction | Commodity | Coupons | Prices | Verbs):
         yield from workload.submissions(context)

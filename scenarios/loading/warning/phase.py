@@ -45,6 +45,7 @@ from scenarios.schema import Network, Scenario
 from scenarios.syntax.party_names import matches_note
 from scenarios.syntax.raw import tables_with_paths
 from scenarios.workload.log import Log
+from scenarios.workload.prices import Prices
 
 WarningRule = Callable[[Valid], Iterable[str]]
 
@@ -98,6 +99,13 @@ def _loose_match_warnings(valid: Valid) -> Iterator[str]:
             continue
         if matched := workload.similar_names(cheap_context(valid.scenario, index)):
             yield f"{path}: {matches_note(matched)}"
+
+
+def _ended_prices_warnings(valid: Valid) -> Iterator[str]:
+    """Warn of each series of prices that ends before the run does."""
+    for workload in valid.scenario.workload:
+        if isinstance(workload, Prices) and (warning := workload.end_warning(valid.context)):
+            yield warning
 
 
 def _idle_time_warnings(valid: Valid) -> Iterator[str]:
@@ -164,6 +172,7 @@ def _unless_stored(rule: WarningRule) -> WarningRule:
 WARNINGS: Final[tuple[WarningRule, ...]] = (
     _loose_match_warnings,
     _idle_time_warnings,
+    _ended_prices_warnings,
     lambda valid: valid.misleading_amounts,
     _missing_day_warnings,
     _unless_stored(lambda valid: limit_warnings(valid.scenario)),
