@@ -356,6 +356,8 @@ def infer_date_order(texts: Iterable[str], first_day: date) -> str:
 def date_and_weekdays(text: str, codes: Codes) -> tuple[str, set[int]]:
     """Split a cell into its date, in lower case and without weekday or time, and the weekdays
     (0 is Monday) that it may name. A foreign abbreviation can stand for several weekdays."""
+    if len(text) <= len("31/12/2020") and _YEAR_LAST.fullmatch(text):
+        return text, set()  # the usual cell of a large file
     bare_date = _TIME.sub("", text[:MAX_TEXT].lower().translate(_DIRECTION_MARKS).strip()).strip()
     weekdays: set[int] = set()
     if english := _WEEKDAY.search(bare_date):

@@ -16,7 +16,7 @@ from scenarios.errors import quoted
 from scenarios.files.decoding.sheets import FileError, Remedy, words
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.money_words import CURRENCY_WORDS
-from scenarios.values.commodity_units import replace_units_with_oz, size_in
+from scenarios.values.commodity_units import replace_units_with_oz, size_in, unit_named
 
 _SCALES: Final = {
     "%": Fraction(1),
@@ -126,7 +126,7 @@ def _of_commodity(
     # Precious metal is mostly quoted by the ounce, whatever the token's unit.
     lacks_weight = weight is None and own != OUNCES and series in genesis.precious_series()
     if len(usable) > 1 or lacks_weight:
-        example = f"{USD if USD in usable else home} per {'ounce' if lacks_weight else own}"
+        example = f"{USD if USD in usable else home} per {'ounce' if lacks_weight else unit_named(own) or 'unit'}"
         lacking = "currency" if len(usable) > 1 else "weight"
         text = f"the file doesn't state the {lacking} of its prices; if they are in {example}"
         choices = f'a currency, {" or ".join(sorted(usable))}, and any weight, like "{example}"'

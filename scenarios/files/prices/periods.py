@@ -54,6 +54,8 @@ def date_of(cell: CellEntry, table: Table) -> date:
 
 def period_start(text: str, codes: Codes) -> date | None:
     """The first day of a month, a quarter or a year; None for any other text."""
+    if text.count("/") > 1:  # This spares the dates of a long file all the patterns.
+        return None
     for pattern in _PERIODS:
         if match := pattern.fullmatch(text):
             parts = match.groupdict()

@@ -26,6 +26,8 @@ from scenarios.files.records import CellEntry, Column, Record, Table
 from scenarios.files.remedies import convert_records
 
 _COLUMNS: Final = (Column("date", ("date",)), Column("value", ("value",), numeric=True))
+_DIGIT: Final = re.compile(r"\d")
+_PLAIN: Final = re.compile(r"[0-9]{1,12}\.[0-9]{1,30}")
 _THIRTY_SECONDS: Final = re.compile(r"(\d{2,3})[-'](\d\d)(\+?)")
 """Matches a bond's price in 32nds, such as 99-16+."""
 
@@ -68,7 +70,7 @@ def _observation(parsed: Table, marks: set[str], record: Record) -> _Observation
     """Parse a row, and add the unit beside its number to ``marks``. A cell without a digit, such
     as "." or "N/A", is a gap in the series."""
     day, cell = date_of(record.required("date"), parsed), record.cells.get("value")
-    if cell is None or cell.value == "#DIV/0!" or not any(map(str.isdigit, str(cell.value))):
+    if cell is None or cell.value == "#DIV/0!" or not _DIGIT.search(str(cell.value)):
         return _Observation(day, None, record)
     value, mark = _number(cell, parsed)
     if mark.lower() in SCALES:
@@ -81,6 +83,10 @@ def _observation(parsed: Table, marks: set[str], record: Record) -> _Observation
 
 def _number(cell: CellEntry, parsed: Table) -> tuple[Decimal, str]:
     """A cell's number, and the unit beside it."""
+    if isinstance(cell.value, str) and _PLAIN.fullmatch(cell.value):
+        numbers = parsed.numbers(cell.column)
+        if numbers.mark == "." and not numbers.contrary:  # the usual cell of a large file
+            return Decimal(cell.value), ""
     if isinstance(cell.value, str) and (parts := _THIRTY_SECONDS.fullmatch(cell.value)):
         sixty_fourths = 2 * int(parts[2]) + len(parts[3])
         if sixty_fourths < 64:

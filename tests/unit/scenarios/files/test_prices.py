@@ -1,0 +1,134 @@
+"""Published series of prices, yields and rates, in the shapes that publishers use."""
+
+import tomllib
+from datetime import date
+from decimal import Decimal
+from pathlib import Path
+
+import pytest
+
+from scenarios.loader import ScenarioErrors, load_text
+from scenarios.syntax.toml_writer import to_inline_toml
+from scenarios.workload.prices import Prices
+
+MARKET = """
+schema = 6
+name = "series"
+duration = "2d"
+calendar.start = 2027-03-01
+workload = [{{ kind = "days", per_usd = {{ EUR = 0.9 }} }}, {prices}]
+[genesis]
+include = "none"
+currencies = ["USD", "EUR"]
+currency = "{home}"
+parties = [{{ id = "cb", role = "central-bank" }}]
+series = [
+  {{ id = "GOLD", instrument = "commodity", price = 2000 }},
+  {{ id = "SILVER", instrument = "commodity", unit = "gram", price = 1 }},
+  {{ id = "BOND", instrument = "bond", coupon = 5, issue_date = 2027-03-01, maturity_date = 2032-03-01 }},
+]
+"""  # noqa: E501
+DAILY = {"2021-01-01": "1943.2", "2021-01-13": "1858.85"}
+MONTHLY = {"2021-01-01": "1943.2", "2021-02-01": "1858.85"}
+QUARTERLY = {"2021-01-01": "1943.2", "2021-04-01": "1858.85"}
+YEARLY = {"2021-01-01": "1943.2", "2022-01-01": "1858.85"}
+
+
+def read(folder: Path, text: str, home: str = "USD", **fields) -> Prices:
+    (folder / "series.csv").write_text(text, encoding="utf-8")
+    table = {"kind": "prices", "series": "GOLD", "file": "series.csv", "from": date(2021, 1, 1)}
+    table |= {key.rstrip("_"): value for key, value in fields.items()}
+    scenario = load_text(MARKET.format(prices=to_inline_toml(table), home=home), folder=folder)
+    assert isinstance(prices := scenario.workload[1], Prices)
+    return prices
+
+
+def asked(folder: Path, text: str, **fields) -> set[str]:
+    """The fields that the refusal of a file leaves open in the line that it offers."""
+    with pytest.raises(ScenarioErrors) as refusal:
+        read(folder, text, **fields)
+    (error,) = refusal.value.errors
+    offered = tomllib.loads(f"line = {error.message.splitlines()[-1]}")["line"]
+    return {key for key, value in offered.items() if "?" in str(value)}
+
+
+SHAPES = {
+    "gaps": ("day,XAU1\n2020-12-31,.\n2021-01-01,1943.2\n2021-01-04,\n2021-01-05,N/A\n2021-01-13,1858.85", DAILY),
+    "newest first": ('Date,Price,Open,Vol.\n01/13/2021,"1,858.85","1,900.00",0.2K\n01/01/2021,"1,943.20",1.5,1K', DAILY),
+    "german": ("Datum;Kurs\n01.01.2021;1.943,20\n13.01.2021;1.858,85", DAILY),
+    "close": ("Date,Open,Close,Adj Close\n2021-01-01,1,1943.2,2\n2021-01-13,1,1858.85,2", DAILY),
+    "three headers": ("Price,Close,High\nTicker,GC=F,GC=F\nDate,,\n2021-01-01,1943.2,2\n2021-01-13,1858.85,2", DAILY),
+    "times": ("Date,Close\n2021-01-01 00:00:00-05:00,1943.2\n2021-01-13 00:00:00-05:00,1858.85", DAILY),
+    "no header": ("2021-01-01,1943.2\n2021-01-13,1858.85", DAILY),
+    "compact dates": ("<TICKER>,<DATE>,<CLOSE>\nXAU,20210101,1943.2\nXAU,20210113,1858.85", DAILY),
+    "repeated row": ("Date,Gold\n2021-01-01,1943.2\n2021-01-01,1943.20\n2021-01-13,1858.85", DAILY),
+    "signs": ('Date,Close/Last\n"Jan 13, 2021",$1858.85\n"Jan 01, 2021","$1,943.20"', DAILY),
+    "notes": ('Gold\nUpdated,2021-03-01\n\nDate,Gold\n1 Jan 21,1943.2\n13 Jan 21,1858.85\n\nSource: a bank\n"1) Fixed at 3 pm, London time, on each day"', DAILY),
+    "notes below the header": ('"",M.XAU,M.XAU_FLAGS\nunit,USD,\nDecimals,2,\nlast update,2021-04-01 09:00:00,\n2021-01,1943.2,\n2021-02,1858.85,provisional', MONTHLY),
+    "coded columns": ("KEY,FREQ,TIME_PERIOD,OBS_VALUE,DECIMALS\nSP00,M,2021-01,1943.2,4\nSP00,M,2021-02,1858.85,4", MONTHLY),
+    "months with M": ("Monthly prices\n,Gold\n,($/troy oz)\n2021M01,1943.2\n2021M02,1858.85", MONTHLY),
+    "named months": ("Month,Price,Change\nJan 2021,1943.2,-\nFeb 2021,1858.85,-4.34%", MONTHLY),
+    "short years": ("Month,Price\nJan-21,1943.2\nFeb-21,1858.85", MONTHLY),
+    "quarters": ("Period,Gold\n2021-Q1,1943.2\n2021-Q2,1858.85", QUARTERLY),
+    "years": ("Year,Gold\n2021,1943.2\n2022,1858.85", YEARLY),
+    "years along a row": ("Source,A bank\nName,Code,2020,2021,2022\nGold,XAU,,1943.2,1858.85", YEARLY),
+    "values like years": ("Date,Open,High,Low,Close\n2021-01-01,1940,1950,1930,1943\n2021-01-13,1850,1860,1840,1858", {"2021-01-01": "1943", "2021-01-13": "1858"}),
+    "last century": ("Date,Gold\n02 Jan 75,175\n04 Jan 21,1943.2", {"1975-01-02": "175", "2021-01-04": "1943.2"}),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("shape", SHAPES)
+def test_a_publishers_shape_gives_its_dates_and_values(tmp_path, shape):
+    text, expected = SHAPES[shape]
+    assert read(tmp_path, text).values == {day: Decimal(value) for day, value in expected.items()}
+
+
+@pytest.mark.parametrize(
+    ("header", "cell", "fields", "expected"),
+    [
+        ("Gold", "10", {"unit": "USD per gram"}, ("price", "USD", "311.034768")),
+        ("EUR per 10 g", "100", {"home": "EUR"}, ("price", "EUR", "311.034768")),
+        ("US cents per ounce", "2500", {"home": "EUR"}, ("price", "USD", "25")),
+        ("USD/kg", "800", {"series": "SILVER"}, ("price", "USD", "0.8")),
+        ("Yield", "-0.25%", {"series": "BOND"}, ("yield", None, "-0.25")),
+        ("Price", "99-16+", {"series": "BOND"}, ("price", None, "99.515625")),
+        ("10 Yr", "375", {"series": "BOND", "as_": "yield", "unit": "bp"}, ("yield", None, "3.75")),
+        ("USD", "108", {"series": "EUR", "as_": "inverse", "unit": "per 100"}, ("inverse", None, "1.08")),
+    ],
+)  # fmt: skip
+def test_values_are_converted_to_the_series_unit(tmp_path, header, cell, fields, expected):
+    prices = read(tmp_path, f"Date,{header}\n2021-01-01,{cell}", **fields)
+    as_, currency, value = expected
+    assert (prices.as_, prices.unit) == (as_, currency)
+    assert prices.values == {"2021-01-01": pytest.approx(Decimal(value), abs=Decimal("1e-20"))}
+
+
+@pytest.mark.parametrize(
+    ("text", "fields", "questions"),
+    [
+        ("Date,USD,JPY,\n2021-01-01,1.07,167.06,", {"series": "EUR"}, {"column", "as"}),
+        ("Date,1 Yr,5 Yr\n2021-01-01,4.8,4.1", {"series": "BOND", "column": "5 Yr"}, {"as"}),
+        ("Date,Price\n2021-01-01,3.75", {"series": "BOND"}, {"as"}),
+        ("Date,Price\n2021-01-01,1943.2", {"home": "EUR"}, {"unit"}),
+        ("Date,Price\n2021-01-01,1943.2", {"home": "EUR", "unit": "?"}, {"unit"}),
+        ("Date,USD\n2021-01-01,25.5", {"series": "SILVER"}, {"unit"}),
+        ("Date,Price\n01/01/2021,1943.2\n01/02/2021,1950.5", {}, {"dates"}),
+        ("Date,Metal,Price\n2021-01-01,Gold,1943.2\n2021-01-01,Silver,25.5", {}, {"where"}),
+        ("Date,Price\n2021-01-01,1943.2\n2021-01-01,1950.5", {}, {"skip"}),
+    ],
+)
+def test_an_ambiguous_file_gets_one_message_with_its_questions(tmp_path, text, fields, questions):
+    assert asked(tmp_path, text, **fields) == questions
+
+
+def test_options_beside_the_file_select_one_of_several_series(tmp_path):
+    text = "Date,Metal,Price\n01/02/2020,Gold,1943.2\n01/02/2020,Silver,25.5"
+    fields = {"where": {"Metal": "Gold"}, "dates": "day-first", "from_": date(2020, 2, 1)}
+    assert read(tmp_path, text, **fields).values == {"2020-02-01": Decimal("1943.2")}
+
+
+def test_prices_in_a_third_currency_apply_only_as_changes(tmp_path):
+    text = "Date,GBP\n2021-01-01,1400.5"
+    with pytest.raises(ScenarioErrors, match="the prices are in GBP, but GOLD is priced in USD"):
+        read(tmp_path, text)
+    assert read(tmp_path, text, relative=True).values == {"2021-01-01": Decimal("1400.5")}
