@@ -124,12 +124,17 @@ class Converter:
         if unknown:
             valid = {*known, *(() if path else self._removed_fields)}
             for key, remedy in remedies.for_unknown_keys(unknown, valid, self._homes):
+                if key == "file" and table.keys() & remedies.QUOTE_FIELDS:
+                    remedy = remedies.FOR_FILE_OF_PRICES
                 self.reject(join(path, key), f"unknown field{remedy}")
         values: dict[str, Any] = {}
         prefix = f"{path}." if path else ""
         for key, field in known.items():
             if key in table:
                 values[field.name] = self.value(field.type, table[key], prefix + key)
+                if values[field.name] is FAILED and remedies.names_price_file(key, table[key]):
+                    message = f"expected a value, got a file{remedies.FOR_FILE_OF_PRICES}"
+                    self.errors[-1] = ScenarioError(prefix + key, message)
                 if values[field.name] is FAILED and not field.required:
                     del values[field.name]
             elif field.required:

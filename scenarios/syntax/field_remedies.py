@@ -25,8 +25,29 @@ _SYNONYMS: Final = {
     "link": ("lag", "delay", "jitter", "packet-loss", "network"),
     "log": ("csv", "xlsx", "excel", "file"),
     "transfers": ("payments",),
+    "prices": ("fix", "fixings", "rates", "yields", "series"),
 }
 """Other words for some kinds of faults and workloads."""
+
+QUOTE_FIELDS: Final = frozenset(
+    ("fix", "price", "yield", "per_usd", "pkr_per_usd", "rate_changes", "instrument")
+)
+"""The fields of the tables in which users look for a way to name a file of prices or rates."""
+FOR_FILE_OF_PRICES: Final = (
+    "; to replay a file of prices, yields or rates, add a workload like "
+    '{ kind = "prices", series = "GOLD", file = "gold.csv" }'
+)
+
+
+def names_price_file(key: str, value: Any) -> bool:
+    """Whether a field for a price or a rate has a file's name, or a table with one."""
+    if key not in QUOTE_FIELDS:
+        return False
+    if isinstance(value, dict):
+        return "file" in value
+    return isinstance(value, str) and value.lower().endswith(
+        (".csv", ".tsv", ".txt", ".xlsx", ".xls")
+    )
 
 
 def tables_by_field(root: inspect.StructType) -> Homes:

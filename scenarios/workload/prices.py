@@ -128,7 +128,8 @@ class Prices(
     @cached_property
     def _dated(self) -> list[tuple[datetime.date, Decimal]]:
         """The values in order of date. Raises ``ValueError`` for a key that is no date."""
-        return sorted((datetime.date.fromisoformat(day), v) for day, v in self.values.items())
+        days = map(datetime.date.fromisoformat, self.values)
+        return sorted(zip(days, map(Decimal, self.values.values()), strict=True))
 
     def _source_date(self, context: Context, day: datetime.date) -> datetime.date:
         """The date in the values that is replayed on a day of the run."""

@@ -9,6 +9,7 @@ from typing import Final
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import USD
+from scenarios.syntax.field_remedies import FOR_FILE_OF_PRICES, names_price_file
 from scenarios.tables.genesis_spec import currency_unless_home
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
 from scenarios.verbs.parts import Part, authority, named_series
@@ -20,6 +21,8 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
     names, verb, surroundings = planning.names, request.verb, planning.surroundings
     if not surroundings.days.has_days:
         raise VerbError("", 'a fixing needs a business day; add the workload { kind = "days" }')
+    if names_price_file("fix", verb.subject):
+        raise VerbError("fix", f"expected a series or a currency{FOR_FILE_OF_PRICES}")
     at_us = surroundings.after_fixings_us(request.at_us)
     day = surroundings.date_at(at_us)
     body: tx.FxFixing | tx.PriceFixing

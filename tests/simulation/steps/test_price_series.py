@@ -8,7 +8,9 @@ import pytest
 import chainsim
 from chainsim.api.loading import load
 from chainsim.support.exit_codes import Refused
+from nodes.ledger import transactions as tx
 from scenarios.loader import load_text, resolved_toml
+from scenarios.plan.order import body_of
 from scenarios.plan.submissions import plan_of
 from scenarios.support.rng import Stream
 from tests.cases import sized
@@ -76,7 +78,7 @@ def test_values_that_cannot_be_replayed_are_refused_with_the_remedy(workload, me
         load(market(workload=(workload,)))
 
 
-@pytest.mark.parametrize("step", [{"file": "gold.csv"}, {"price": "gold.csv"}])
+@pytest.mark.parametrize("step", [{"file": "a.csv"}, {"price": "a.csv"}, {"fix": "a.csv"}])
 def test_a_fix_with_a_file_names_the_workload(step):
     with pytest.raises(Refused, match='kind = "prices"'):
         load(market(fix("1s", "GOLD", **step)))
@@ -119,7 +121,8 @@ def equivalent_steps(series: str, field: str, values: dict[int, Decimal], unit: 
 @pytest.mark.parametrize("seed", range(sized(2, 20)))
 def test_files_give_the_prices_and_balances_of_the_equivalent_steps(tmp_path, seed):
     draw = Stream(seed, "price series")
-    home, start = ("USD", "EUR")[seed % 2], date(2020, 1, 1) + timedelta(draw.between(0, 400))
+    currencies = ["EUR", "USD"] if seed % 2 else ["USD", "EUR"]
+    start = date(2020, 1, 1) + timedelta(draw.between(0, 400))
     quotes = [
         ("EUR", "per_usd", drawn_series(draw, 1, 3), ""),
         ("GOLD", "price", drawn_series(draw, 1500, 2500), " USD"),
@@ -147,7 +150,12 @@ def test_files_give_the_prices_and_balances_of_the_equivalent_steps(tmp_path, se
             series["currency"] = "USD"
         run = chainsim.run(document)
         assert run.ok
-        return run.table("prices"), run.table("balances")
+        prices = [
+            body
+            for body in map(body_of, plan_of(load(document)))
+            if isinstance(body, tx.PriceFixing | tx.FxFixing)
+        ]
+        return sorted(map(repr, prices)), list(run.balances)
 
-    from_files = outcome(market(*business, workload=(*others, *files), currency=home))
-    assert from_files == outcome(market(*business, *steps, workload=others, currency=home))
+    from_files = outcome(market(*business, workload=(*others, *files), currencies=currencies))
+    assert from_files == outcome(market(*business, *steps, workload=others, currencies=currencies))

@@ -19,9 +19,8 @@ calendar.start = 2027-03-01
 workload = [{{ kind = "days", per_usd = {{ EUR = 0.9 }} }}, {prices}]
 [genesis]
 include = "none"
-currencies = ["USD", "EUR"]
-currency = "{home}"
-parties = [{{ id = "cb", role = "central-bank" }}]
+currencies = {currencies}
+parties = [{{ id = "cb", role = "central-bank" }}, {{ id = "dmo", role = "ministry" }}]
 series = [
   {{ id = "GOLD", instrument = "commodity", price = 2000 }},
   {{ id = "SILVER", instrument = "commodity", unit = "gram", price = 1 }},
@@ -38,7 +37,9 @@ def read(folder: Path, text: str, home: str = "USD", **fields) -> Prices:
     (folder / "series.csv").write_text(text, encoding="utf-8")
     table = {"kind": "prices", "series": "GOLD", "file": "series.csv", "from": date(2021, 1, 1)}
     table |= {key.rstrip("_"): value for key, value in fields.items()}
-    scenario = load_text(MARKET.format(prices=to_inline_toml(table), home=home), folder=folder)
+    currencies = ["USD", "EUR"] if home == "USD" else ["EUR", "USD"]
+    text = MARKET.format(prices=to_inline_toml(table), currencies=currencies)
+    scenario = load_text(text, folder=folder)
     assert isinstance(prices := scenario.workload[1], Prices)
     return prices
 
