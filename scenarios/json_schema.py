@@ -49,6 +49,9 @@ def json_schema() -> dict[str, Any]:
             for name in ("rate", "stop"):
                 definitions[cls.__name__]["required"].remove(name)
     _allow_shorthands(definitions["Scenario"])
+    # The options of a file of prices stand in its workload's table.
+    prices = definitions["Prices"]["properties"]
+    prices |= definitions["FileTable"]["properties"] | prices
     # A limit or a fault may also be written as one string.
     limits = definitions["Expect"]["properties"]["metric"]
     limits["items"] = {"anyOf": [limits["items"], {"type": "string"}]}

@@ -124,9 +124,9 @@ class Converter:
         if unknown:
             valid = {*known, *(() if path else self._removed_fields)}
             for key, remedy in remedies.for_unknown_keys(unknown, valid, self._homes):
-                if key == "file" and table.keys() & remedies.QUOTE_FIELDS:
-                    remedy = remedies.FOR_FILE_OF_PRICES
-                self.reject(join(path, key), f"unknown field{remedy}")
+                is_of_prices = key == "file" and table.keys() & remedies.QUOTE_FIELDS
+                advice = remedies.FOR_FILE_OF_PRICES if is_of_prices else remedy
+                self.reject(join(path, key), f"unknown field{advice}")
         values: dict[str, Any] = {}
         prefix = f"{path}." if path else ""
         for key, field in known.items():

@@ -13,7 +13,10 @@ from decimal import ROUND_HALF_UP, Decimal
 from decimal import Context as DecimalContext
 from fractions import Fraction
 from functools import cached_property
+from itertools import pairwise
 from typing import Final, Literal
+
+import msgspec
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import USD
@@ -72,7 +75,7 @@ class Prices(
     relative: bool = False
     """With ``true``, only the changes apply, starting from the value that the scenario gives the
     series on the first day. Prices and rates change in proportion, and yields by points."""
-    values: dict[str, Decimal] = {}
+    values: dict[str, Decimal] = msgspec.field(default_factory=dict)
     """In place of a file, the values by date, like ``{ 2027-01-04 = 99.5 }``."""
     origin: str | None = None
     """The file's name, for messages. The loader fills it in."""
@@ -104,10 +107,10 @@ class Prices(
             yield ScenarioError(error.field, str(error))
             return
         # One cause tends to affect many days, so only the first error is reported.
-        for verb, error in planned_fixings(context, self)[1][:1]:
+        for verb, refusal in planned_fixings(context, self)[1][:1]:
             assert verb.at is not None
             day = self._source_date(context, surroundings_of(context).date_at(verb.at))
-            yield ScenarioError("", f"{self._name} gives `{verb}` for {day}: {error}")
+            yield ScenarioError("", f"{self._name} gives `{verb}` for {day}: {refusal}")
 
     def end_warning(self, context: Context) -> str:
         """A warning if the values end before the run does; otherwise empty."""
@@ -161,7 +164,7 @@ class Prices(
         if self.unit is not None and not (is_commodity and self.unit in (genesis.currency, USD)):
             yield ScenarioError(
                 "unit",
-                f"without a file, this can only be a commodity's currency: {genesis.currency} or {USD}",
+                f"without a file, this is a commodity's currency: {genesis.currency} or {USD}",
             )
         if self.column is not None:
             yield ScenarioError("column", "this has no effect without a file")
@@ -176,14 +179,14 @@ class Prices(
             if self.from_:
                 yield ScenarioError("from", f"{problem}; choose a date that it covers")
             else:
-                remedy = f"to replay it from its beginning, add from = {first}, or set calendar.start to a date that it covers"
+                remedy = f"add from = {first} to replay it from there, or change calendar.start"
                 yield ScenarioError("", f"{problem}, the run's first day; {remedy}")
 
     @property
     def _last_period(self) -> datetime.timedelta:
         """The time for which the last value counts as current: just under the gap before it."""
         dates = [day for day, _ in self._dated[-3:]]
-        gaps = [later - earlier for earlier, later in zip(dates, dates[1:], strict=False)]
+        gaps = [later - earlier for earlier, later in pairwise(dates)]
         return min(gaps, default=datetime.timedelta(1)) - datetime.timedelta(1)
 
     def _verbs(self, context: Context) -> Iterator[Verb]:

@@ -276,6 +276,10 @@ def _add_fixings(draw: Stream, market: Table) -> None:
         steps.insert(0, bond | {"at": "0m", "expect_code": "any"})
     if steps:
         market["workload"].append({"kind": "verbs", "steps": steps})
+    if not draw.below(3):
+        values = {"2020-03-02": draw.between(50, 200), "2030-03-04": 100}
+        replay = {"kind": "prices", "series": "GOLD", "values": values, "from": "2020-03-02"}
+        market["workload"].append(replay)
 
 
 def _add_wheat(draw: Stream, market: Table) -> None:

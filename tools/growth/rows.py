@@ -25,6 +25,7 @@ _SIZES: Final[dict[Callable[[int], Files], int]] = {
     workloads.backlog: 40,
     workloads.log: 120,
     workloads.days: 50,
+    workloads.prices: 50,
     workloads.credit: 10,
     workloads.bids: 160,
     workloads.auctions: 14,

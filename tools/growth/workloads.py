@@ -4,6 +4,7 @@ The benchmark compares the cost of one unit of work in a small and a large run. 
 a scenario with ``n`` units, and its docstring names the unit for the printed table.
 """
 
+from datetime import date, timedelta
 from typing import Final
 
 from tools.growth.parts import (
@@ -115,6 +116,15 @@ def log(n: int) -> Files:
 def days(n: int) -> Files:
     """a business day with an exchange rate"""
     plan = workload("days", count=n, pkr_per_usd=157.1, fx_after="300ms")
+    return scenario(n, LONG_GENESIS, plan, day_s=1, genesis="none")
+
+
+def prices(n: int) -> Files:
+    """a business day with a new exchange rate from a published series"""
+    days = (date(2020, 1, 1) + timedelta(number) for number in range(2 * n))
+    values = ", ".join(f"{day} = {150 + number % 7}" for number, day in enumerate(days))
+    replay = workload("prices", series="PKR", as_="per_usd", from_=date(2020, 1, 1))
+    plan = workload("days", count=n) + f"{replay}values = {{ {values} }}\n"
     return scenario(n, LONG_GENESIS, plan, day_s=1, genesis="none")
 
 

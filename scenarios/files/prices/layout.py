@@ -26,6 +26,8 @@ from scenarios.files.options import OptionNeeded, Reading, SkippedLines
 from scenarios.files.prices.periods import is_date
 from scenarios.support.short_lists import join_capped
 
+THIRTY_SECONDS: Final = re.compile(r"(\d{2,3})[-'](\d\d)(\+?)")
+"""Matches a bond's price in 32nds, such as 99-16+."""
 _DEEPEST_START: Final = 500
 """The number of rows in which the first date is sought."""
 _SAMPLED_ROWS: Final = 100
@@ -75,6 +77,8 @@ def find_layout(sheets: list[Sheet], options: Reading) -> Layout:
     top = _header_index(preamble, dated, numeric)
     width = max(len(row.cells) for row in (*preamble, *rows))
     title = preamble[top] if top < len(preamble) else SheetRow(0, ())
+    rows = _with_whole_dates(title, rows, dated)
+    numeric = _numeric_columns(rows, dated) or numeric
     labels = {
         index: [str(_cell(title, index)) or f"column {index + 1}"]
         + [str(cell) for row in preamble[top + 1 :] if (cell := _cell(row, index)) != ""]
@@ -93,6 +97,8 @@ def _cell(row: SheetRow, index: int) -> Cell:
 
 def _is_number(cell: Cell) -> bool:
     """Whether a cell is a number, perhaps with a short unit."""
+    if THIRTY_SECONDS.fullmatch(str(cell)):
+        return True
     number = split_number(normalise_sign(str(cell)))
     return number is not None and len(number.unit) <= _LONGEST_UNIT
 
@@ -127,16 +133,17 @@ def _table_start(sheets: list[Sheet], options: Reading) -> _Start:
 def _first_date(sheet: Sheet, options: Reading) -> _Start | None:
     """Find where a table begins. A date in the preamble, such as that of the last update, doesn't
     count, because no run of dates with numbers follows it."""
-    rows, codes = sheet.rows, options.codes
+    rows = sheet.rows
     for number, row in enumerate(rows[:_DEEPEST_START]):
-        if not any(isinstance(cell, str) and cell for cell in row.cells) or len(row.cells) > 1:
-            for index in _date_columns(rows, number, options):
-                following = rows[number + 1 : number + 3]
-                dates = sum(is_date(_cell(lower, index), codes) for lower in following)
-                has_number = _has_number(row, index)
-                if dates == len(following) > 0 or (has_number and (dates or not following)):
-                    if _numeric_columns(list(rows[number:]), index):
-                        return _Start(sheet, number, index)
+        for index in _date_columns(rows, number, options):
+            following = rows[number + 1 : number + 3]
+            dates = sum(is_date(_cell(lower, index), options.codes) for lower in following)
+            if _has_number(row, index):
+                is_start = dates > 0 or not following
+            else:  # A series may begin with gaps.
+                is_start = dates == len(following) > 0
+            if is_start and _numeric_columns(list(rows[number:]), index):
+                return _Start(sheet, number, index)
     return None
 
 
@@ -147,8 +154,12 @@ def _has_number(row: SheetRow, dated: int) -> bool:
 def _date_columns(rows: tuple[SheetRow, ...], number: int, options: Reading) -> list[int]:
     """The columns in which a row has a date, the likeliest first."""
     cells, above = rows[number].cells, rows[number - 1] if number else SheetRow(0, ())
+    if len(cells) < 2:
+        return []
     if (stated := options.columns.get("date")) is not None:
-        indexes = [n for n in range(len(cells)) if stated == n + 1 or same(_cell(above, n), stated)]
+        indexes = [
+            n for n in range(len(cells)) if stated == n + 1 or same(_cell(above, n), str(stated))
+        ]
     else:
         indexes = list(range(len(cells)))
 
@@ -173,15 +184,30 @@ def _turned(sheet: Sheet, codes: Codes) -> Sheet | None:
         cells = [cell for cell in row.cells if cell != ""]
         if any(is_date(cell, codes) for cell in row.cells[:1]):
             return None
-        last = cells[-3:]
-        if len(cells) > 3 and len(set(last)) == 3 and all(is_date(cell, codes) for cell in last):
-            if any(is_date(cell, codes) and not _is_plain(cell) for cell in cells[:-3][:3]):
-                if all(map(_is_plain, last)):
-                    return None  # These are values that look like years, beside a date.
+        dates = [cell for cell in cells if is_date(cell, codes)]
+        # A date beside values that look like years is no row of dates.
+        is_uniform = len({(_is_plain(cell), len(str(cell)) > 4) for cell in dates}) == 1
+        if is_uniform and len(set(dates)) > 2 and dates == cells[-len(dates) :]:
             columns = zip_longest(*(lower.cells for lower in sheet.rows[number:]), fillvalue="")
             rows = (SheetRow(line, column) for line, column in enumerate(columns, 1))
             return replace(sheet, rows=tuple(rows))
     return None
+
+
+def _with_whole_dates(title: SheetRow, rows: list[SheetRow], dated: int) -> list[SheetRow]:
+    """If the columns Year, Month and perhaps Day share a date, join them in the column of years."""
+    names = [words(cell) for cell in title.cells]
+    months = [n for n, name in enumerate(names) if name in ("month", "quarter", "period")]
+    if words(_cell(title, dated)) != "year" or not months:
+        return rows
+    parts = [dated, months[0], *(n for n, name in enumerate(names) if name == "day")]
+    joined = []
+    for row in rows:
+        cells = ["" if index in parts else cell for index, cell in enumerate(row.cells)]
+        if dated < len(cells):
+            cells[dated] = "-".join(str(_cell(row, index)) for index in parts)
+        joined.append(replace(row, cells=tuple(cells)))
+    return joined
 
 
 def _numeric_columns(rows: list[SheetRow], dated: int) -> list[int]:

@@ -126,7 +126,8 @@ def _of_commodity(
     # Precious metal is mostly quoted by the ounce, whatever the token's unit.
     lacks_weight = weight is None and own != OUNCES and series in genesis.precious_series()
     if len(usable) > 1 or lacks_weight:
-        example = f"{USD if USD in usable else home} per {'ounce' if lacks_weight else unit_named(own) or 'unit'}"
+        per = "ounce" if lacks_weight else unit_named(own) or "unit"
+        example = f"{USD if USD in usable else home} per {per}"
         lacking = "currency" if len(usable) > 1 else "weight"
         text = f"the file doesn't state the {lacking} of its prices; if they are in {example}"
         choices = f'a currency, {" or ".join(sorted(usable))}, and any weight, like "{example}"'
@@ -145,7 +146,7 @@ def _of_commodity(
 
 def _currencies(text: str) -> set[str]:
     """The currencies that a label may name. A code is more exact than a word or a sign."""
-    codes = {code for code in re.findall(r"(?<![A-Z])[A-Z]{3}(?![A-Za-z])", text)}
+    codes = set(re.findall(r"(?<![A-Z])[A-Z]{3}(?![A-Za-z])", text))
     if named := {code for code in codes & CURRENCIES.keys() if not code.startswith("X")}:
         return named
     if re.search(r"(?i)\bu\.?s\.? ?(\$|dollars?|cents?)|\busc\b", text):

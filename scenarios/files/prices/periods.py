@@ -10,7 +10,7 @@ from decimal import Decimal
 from typing import Final
 
 from scenarios.files.decoding.sheets import Cell, FileError
-from scenarios.files.formats import AmbiguousOrder, Dates, Unclear
+from scenarios.files.formats import AmbiguousOrder, Dates, Misformatted, Unclear
 from scenarios.files.locales.cldr import Codes
 from scenarios.files.records import CellEntry, Table
 
@@ -33,7 +33,6 @@ _PERIODS: Final = tuple(
 _FULL_YEAR: Final = re.compile(r"\d{4}")
 _PIVOT_YEAR: Final = 2069
 """From this year on, two digits mean the century before, as in POSIX's ``strptime``."""
-_SHORTEST_DATE: Final = 6
 _LONGEST_DATE: Final = 60
 
 
@@ -70,7 +69,7 @@ def period_start(text: str, codes: Codes) -> date | None:
 
 
 def is_date(cell: Cell, codes: Codes) -> bool:
-    """Whether a cell is a date or a period, even if the order of its parts is unknown."""
+    """Whether a cell is a date or a period, even if its format needs a question."""
     if isinstance(cell, date):
         return True
     text = f"{cell:f}" if isinstance(cell, Decimal) else str(cell)
@@ -78,10 +77,10 @@ def is_date(cell: Cell, codes: Codes) -> bool:
         return False
     if period_start(text, codes):
         return True
-    if len(text) < _SHORTEST_DATE or (len(text) == _SHORTEST_DATE and text.isdecimal()):
+    if len(text) == len("200131") and text.isdecimal():
         return False  # Six digits alone are more often a value.
     try:
         Dates((text,), None, codes).date(text)
     except Unclear as error:
-        return isinstance(error, AmbiguousOrder)
+        return isinstance(error, AmbiguousOrder | Misformatted)
     return True

@@ -15,10 +15,10 @@ from typing import Any, Final, NamedTuple
 from scenarios.errors import quoted
 from scenarios.files import table
 from scenarios.files.column_questions import commonest
-from scenarios.files.decoding.sheets import FileError, Sheet
+from scenarios.files.decoding.sheets import FileError, Remedy, Sheet
 from scenarios.files.formats import normalise_sign, split_number
 from scenarios.files.options import OptionNeeded, Reading
-from scenarios.files.prices.layout import find_layout
+from scenarios.files.prices.layout import THIRTY_SECONDS, find_layout
 from scenarios.files.prices.meaning import meaning_of
 from scenarios.files.prices.periods import date_of
 from scenarios.files.quantities.money_words import SCALES
@@ -28,8 +28,6 @@ from scenarios.files.remedies import convert_records
 _COLUMNS: Final = (Column("date", ("date",)), Column("value", ("value",), numeric=True))
 _DIGIT: Final = re.compile(r"\d")
 _PLAIN: Final = re.compile(r"[0-9]{1,12}\.[0-9]{1,30}")
-_THIRTY_SECONDS: Final = re.compile(r"(\d{2,3})[-'](\d\d)(\+?)")
-"""Matches a bond's price in 32nds, such as 99-16+."""
 
 
 class _Observation(NamedTuple):
@@ -48,7 +46,8 @@ def price_fields(sheets: list[Sheet], options: Reading) -> dict[str, Any]:
     rows, _ = convert_records(parsed, partial(_observation, parsed, marks), options)
     values = _by_date(rows, parsed)
     if not values:
-        raise FileError(f"the column {quoted(labels[0])} has no values; choose another `column`")
+        text = f"the column {quoted(labels[0])} has no values; choose another `column`"
+        raise FileError(text, remedy=Remedy.STATED)
     summary, first, last = options.summary, min(values), max(values)
     options.require_near(last, 0)
     summary.ignored = list(parsed.unread.values())
@@ -87,7 +86,7 @@ def _number(cell: CellEntry, parsed: Table) -> tuple[Decimal, str]:
         numbers = parsed.numbers(cell.column)
         if numbers.mark == "." and not numbers.contrary:  # the usual cell of a large file
             return Decimal(cell.value), ""
-    if isinstance(cell.value, str) and (parts := _THIRTY_SECONDS.fullmatch(cell.value)):
+    if isinstance(cell.value, str) and (parts := THIRTY_SECONDS.fullmatch(cell.value)):
         sixty_fourths = 2 * int(parts[2]) + len(parts[3])
         if sixty_fourths < 64:
             return int(parts[1]) + Decimal(sixty_fourths) / 64, ""

@@ -96,15 +96,16 @@ def test_a_saved_scenario_needs_no_file_and_says_that_the_values_end_early(tmp_p
     file.unlink()
     warnings = []
     assert load_text(resolved_toml(scenario), report=warnings.append) == scenario
-    assert warnings == [
+    (warning,) = warnings
+    assert warning == (
         "gold.csv ends on 2027-03-02, but the run reaches 2027-03-09, so GOLD keeps its last value "
         "from then on"
-    ]
+    )
 
 
 def drawn_series(draw: Stream, lowest: int, highest: int) -> dict[int, Decimal]:
     """Values with six decimals, by the number of days after the first; some days have none."""
-    days = [0, *(day for day in range(1, 9) if draw.between(0, 2))]
+    days = [0, *(day for day in range(1, 8) if draw.between(0, 2)), 8]
     return {day: Decimal(draw.between(lowest * 10**6, highest * 10**6)).scaleb(-6) for day in days}
 
 
@@ -113,7 +114,9 @@ def equivalent_steps(series: str, field: str, values: dict[int, Decimal], unit: 
     for number, day in enumerate(BUSINESS_DAYS):
         value = values[max(known for known in values if known <= (day - FIRST_DAY).days)]
         if value != previous:
-            steps.append(fix(f"{number * DAY_S}s", series, **{field: f"{value}{unit}"}))
+            steps.append(
+                fix(f"{number * DAY_S}s", series, **{field: f"{value}{unit}" if unit else value})
+            )
         previous = value
     return steps
 

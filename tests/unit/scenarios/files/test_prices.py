@@ -40,7 +40,8 @@ def read(folder: Path, text: str, home: str = "USD", **fields) -> Prices:
     currencies = ["USD", "EUR"] if home == "USD" else ["EUR", "USD"]
     text = MARKET.format(prices=to_inline_toml(table), currencies=currencies)
     scenario = load_text(text, folder=folder)
-    assert isinstance(prices := scenario.workload[1], Prices)
+    prices = scenario.workload[1]
+    assert isinstance(prices, Prices)
     return prices
 
 
@@ -54,28 +55,66 @@ def asked(folder: Path, text: str, **fields) -> set[str]:
 
 
 SHAPES = {
-    "gaps": ("day,XAU1\n2020-12-31,.\n2021-01-01,1943.2\n2021-01-04,\n2021-01-05,N/A\n2021-01-13,1858.85", DAILY),
-    "newest first": ('Date,Price,Open,Vol.\n01/13/2021,"1,858.85","1,900.00",0.2K\n01/01/2021,"1,943.20",1.5,1K', DAILY),
+    "gaps": (
+        "day,XAU1\n2020-12-31,.\n2021-01-01,1943.2\n2021-01-04,\n2021-01-05,N/A\n"
+        "2021-01-13,1858.85",
+        DAILY,
+    ),
+    "newest first": (
+        'Date,Price,Open,Vol.\n01/13/2021,"1,858.85","1,900.00",0.2K\n01/01/2021,"1,943.20",1.5,1K',
+        DAILY,
+    ),
     "german": ("Datum;Kurs\n01.01.2021;1.943,20\n13.01.2021;1.858,85", DAILY),
     "close": ("Date,Open,Close,Adj Close\n2021-01-01,1,1943.2,2\n2021-01-13,1,1858.85,2", DAILY),
-    "three headers": ("Price,Close,High\nTicker,GC=F,GC=F\nDate,,\n2021-01-01,1943.2,2\n2021-01-13,1858.85,2", DAILY),
-    "times": ("Date,Close\n2021-01-01 00:00:00-05:00,1943.2\n2021-01-13 00:00:00-05:00,1858.85", DAILY),
+    "three headers": (
+        "Price,Close,High\nTicker,GC=F,GC=F\nDate,,\n2021-01-01,1943.2,2\n2021-01-13,1858.85,2",
+        DAILY,
+    ),
+    "times": (
+        "Date,Close\n2021-01-01 00:00:00-05:00,1943.2\n2021-01-13 00:00:00-05:00,1858.85",
+        DAILY,
+    ),
     "no header": ("2021-01-01,1943.2\n2021-01-13,1858.85", DAILY),
     "compact dates": ("<TICKER>,<DATE>,<CLOSE>\nXAU,20210101,1943.2\nXAU,20210113,1858.85", DAILY),
     "repeated row": ("Date,Gold\n2021-01-01,1943.2\n2021-01-01,1943.20\n2021-01-13,1858.85", DAILY),
     "signs": ('Date,Close/Last\n"Jan 13, 2021",$1858.85\n"Jan 01, 2021","$1,943.20"', DAILY),
-    "notes": ('Gold\nUpdated,2021-03-01\n\nDate,Gold\n1 Jan 21,1943.2\n13 Jan 21,1858.85\n\nSource: a bank\n"1) Fixed at 3 pm, London time, on each day"', DAILY),
-    "notes below the header": ('"",M.XAU,M.XAU_FLAGS\nunit,USD,\nDecimals,2,\nlast update,2021-04-01 09:00:00,\n2021-01,1943.2,\n2021-02,1858.85,provisional', MONTHLY),
-    "coded columns": ("KEY,FREQ,TIME_PERIOD,OBS_VALUE,DECIMALS\nSP00,M,2021-01,1943.2,4\nSP00,M,2021-02,1858.85,4", MONTHLY),
-    "months with M": ("Monthly prices\n,Gold\n,($/troy oz)\n2021M01,1943.2\n2021M02,1858.85", MONTHLY),
+    "notes": (
+        "Gold\nUpdated,2021-03-01\n\nDate,Gold\n1 Jan 21,1943.2\n13 Jan 21,1858.85\n\n"
+        'Source: a bank\n"1) Fixed at 3 pm, London time, on each day"',
+        DAILY,
+    ),
+    "notes below the header": (
+        '"",M.XAU,M.XAU_FLAGS\nunit,USD,\nDecimals,2,\nlast update,2021-04-01 09:00:00,\n'
+        "2021-01,1943.2,\n2021-02,1858.85,provisional",
+        MONTHLY,
+    ),
+    "coded columns": (
+        "KEY,FREQ,TIME_PERIOD,OBS_VALUE,DECIMALS\nSP00,M,2021-01,1943.2,4\n"
+        "SP00,M,2021-02,1858.85,4",
+        MONTHLY,
+    ),
+    "months with M": (
+        "Monthly prices\n,Gold\n,($/troy oz)\n2021M01,1943.2\n2021M02,1858.85",
+        MONTHLY,
+    ),
     "named months": ("Month,Price,Change\nJan 2021,1943.2,-\nFeb 2021,1858.85,-4.34%", MONTHLY),
     "short years": ("Month,Price\nJan-21,1943.2\nFeb-21,1858.85", MONTHLY),
+    "split dates": ("Year,Month,Gold\n2021,1,1943.2\n2021,2,1858.85", MONTHLY),
     "quarters": ("Period,Gold\n2021-Q1,1943.2\n2021-Q2,1858.85", QUARTERLY),
     "years": ("Year,Gold\n2021,1943.2\n2022,1858.85", YEARLY),
-    "years along a row": ("Source,A bank\nName,Code,2020,2021,2022\nGold,XAU,,1943.2,1858.85", YEARLY),
-    "values like years": ("Date,Open,High,Low,Close\n2021-01-01,1940,1950,1930,1943\n2021-01-13,1850,1860,1840,1858", {"2021-01-01": "1943", "2021-01-13": "1858"}),
-    "last century": ("Date,Gold\n02 Jan 75,175\n04 Jan 21,1943.2", {"1975-01-02": "175", "2021-01-04": "1943.2"}),
-}  # fmt: skip
+    "years along a row": (
+        "Source,A bank\nName,Code,2020,2021,2022\nGold,XAU,,1943.2,1858.85",
+        YEARLY,
+    ),
+    "values like years": (
+        "Date,Open,High,Low,Close\n2021-01-01,1940,1950,1930,1943\n2021-01-13,1850,1860,1840,1858",
+        {"2021-01-01": "1943", "2021-01-13": "1858"},
+    ),
+    "last century": (
+        "Date,Gold\n02 Jan 75,175\n04 Jan 21,1943.2",
+        {"1975-01-02": "175", "2021-01-04": "1943.2"},
+    ),
+}
 
 
 @pytest.mark.parametrize("shape", SHAPES)
@@ -94,9 +133,14 @@ def test_a_publishers_shape_gives_its_dates_and_values(tmp_path, shape):
         ("Yield", "-0.25%", {"series": "BOND"}, ("yield", None, "-0.25")),
         ("Price", "99-16+", {"series": "BOND"}, ("price", None, "99.515625")),
         ("10 Yr", "375", {"series": "BOND", "as_": "yield", "unit": "bp"}, ("yield", None, "3.75")),
-        ("USD", "108", {"series": "EUR", "as_": "inverse", "unit": "per 100"}, ("inverse", None, "1.08")),
+        (
+            "USD",
+            "108",
+            {"series": "EUR", "as_": "inverse", "unit": "per 100"},
+            ("inverse", None, "1.08"),
+        ),
     ],
-)  # fmt: skip
+)
 def test_values_are_converted_to_the_series_unit(tmp_path, header, cell, fields, expected):
     prices = read(tmp_path, f"Date,{header}\n2021-01-01,{cell}", **fields)
     as_, currency, value = expected
