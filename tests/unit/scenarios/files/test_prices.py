@@ -56,8 +56,10 @@ def asked(folder: Path, text: str, **fields) -> set[str]:
 
 SHAPES = {
     "gaps": (
-        "day,XAU1\n2020-12-31,.\n2021-01-01,1943.2\n2021-01-04,\n2021-01-05,N/A\n"
-        "2021-01-13,1858.85",
+        (
+            "day,XAU1\n2020-12-31,.\n2021-01-01,1943.2\n2021-01-04,\n2021-01-05,N/A\n"
+            "2021-01-13,1858.85"
+        ),
         DAILY,
     ),
     "newest first": (
@@ -79,18 +81,24 @@ SHAPES = {
     "repeated row": ("Date,Gold\n2021-01-01,1943.2\n2021-01-01,1943.20\n2021-01-13,1858.85", DAILY),
     "signs": ('Date,Close/Last\n"Jan 13, 2021",$1858.85\n"Jan 01, 2021","$1,943.20"', DAILY),
     "notes": (
-        "Gold\nUpdated,2021-03-01\n\nDate,Gold\n1 Jan 21,1943.2\n13 Jan 21,1858.85\n\n"
-        'Source: a bank\n"1) Fixed at 3 pm, London time, on each day"',
+        (
+            "Gold\nUpdated,2021-03-01\n\nDate,Gold\n1 Jan 21,1943.2\n13 Jan 21,1858.85\n\n"
+            'Source: a bank\n"1) Fixed at 3 pm, London time, on each day"'
+        ),
         DAILY,
     ),
     "notes below the header": (
-        '"",M.XAU,M.XAU_FLAGS\nunit,USD,\nDecimals,2,\nlast update,2021-04-01 09:00:00,\n'
-        "2021-01,1943.2,\n2021-02,1858.85,provisional",
+        (
+            '"",M.XAU,M.XAU_FLAGS\nunit,USD,\nDecimals,2,\nlast update,2021-04-01 09:00:00,\n'
+            "2021-01,1943.2,\n2021-02,1858.85,provisional"
+        ),
         MONTHLY,
     ),
     "coded columns": (
-        "KEY,FREQ,TIME_PERIOD,OBS_VALUE,DECIMALS\nSP00,M,2021-01,1943.2,4\n"
-        "SP00,M,2021-02,1858.85,4",
+        (
+            "KEY,FREQ,TIME_PERIOD,OBS_VALUE,DECIMALS\nSP00,M,2021-01,1943.2,4\n"
+            "SP00,M,2021-02,1858.85,4"
+        ),
         MONTHLY,
     ),
     "months with M": (
