@@ -50,8 +50,8 @@ def json_schema() -> dict[str, Any]:
                 definitions[cls.__name__]["required"].remove(name)
     _allow_shorthands(definitions["Scenario"])
     # The options of a file of prices stand in its workload's table.
-    prices = definitions["Prices"]["properties"]
-    prices |= definitions["FileTable"]["properties"] | prices
+    options = definitions["FileTable"]["properties"].items()
+    definitions["Prices"]["patternProperties"] = {f"^{name}$": form for name, form in options}
     # A limit or a fault may also be written as one string.
     limits = definitions["Expect"]["properties"]["metric"]
     limits["items"] = {"anyOf": [limits["items"], {"type": "string"}]}

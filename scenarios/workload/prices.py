@@ -9,12 +9,11 @@ import datetime
 from bisect import bisect_right
 from collections.abc import Iterator
 from contextlib import suppress
-from decimal import ROUND_HALF_UP, Decimal
-from decimal import Context as DecimalContext
+from decimal import Decimal
 from fractions import Fraction
 from functools import cached_property
 from itertools import pairwise
-from typing import Final, Literal
+from typing import Literal
 
 import msgspec
 
@@ -23,18 +22,17 @@ from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.instruments.pricing import UNIT_E4, decimal_of
 from nodes.ledger.instruments.quotes import price_on, yield_on
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.exchange_rates import rate_decimal
 from nodes.ledger.values.records import CENTRAL_BANK, Series
 from scenarios.errors import ScenarioError, quoted, unknown
 from scenarios.syntax.conversion import is_fully_converted
-from scenarios.values.quotes import rounded_e4
+from scenarios.values.quotes import has_fine_rate, rounded_e4, rounded_rate
 from scenarios.values.units import UnitError
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.verbs import planned_fixings, surroundings_of
-
-_RATE_DIGITS: Final = DecimalContext(prec=9, rounding=ROUND_HALF_UP)
 
 
 class Prices(
@@ -88,6 +86,9 @@ class Prices(
             yield from self.submissions(context)
 
     def rules_needed(self) -> int:
+        is_computed = self.relative or self.as_ == "inverse"
+        if self._is_of_rates and (is_computed or has_fine_rate([self.values])):
+            return RuleSet.exact_rates.since
         return RuleSet.market_prices.since
 
     def fixings(self, context: Context) -> Iterator[Verb]:
@@ -123,6 +124,10 @@ class Prices(
             return ""
         problem = f"{self._name} ends on {last}, but the run reaches {needed}"
         return f"{problem}, so {self.series} keeps its last value from then on"
+
+    @property
+    def _is_of_rates(self) -> bool:
+        return self.as_ in ("per_usd", "inverse")
 
     @property
     def _name(self) -> str:
@@ -247,9 +252,9 @@ class Prices(
 
     def _as_stored(self, value: Decimal, day: datetime.date) -> Decimal:
         """A value as the ledger rounds it. One that would vanish is left for ``fix`` to refuse."""
-        if self.as_ in ("per_usd", "inverse"):
-            return Decimal(f"{_RATE_DIGITS.normalize(value):f}")
         try:
+            if self._is_of_rates:
+                return Decimal(f"{rate_decimal(rounded_rate(value)):f}")
             rounded = Decimal(rounded_e4(value)) / UNIT_E4
         except UnitError as error:
             raise VerbError("", f"{self._name} has {value} for {day}: {error}") from None
@@ -285,11 +290,11 @@ def _own_rate(surroundings: Surroundings, currency: str) -> Decimal:
     genesis = surroundings.genesis
     steps = (step for step in surroundings.rate_fixings() if surroundings.today(step.at_us) <= 0)
     fixings = [*sorted(genesis.fx_fixes, key=lambda fixing: fixing.date)]
-    rates = {fixing.currency or genesis.currency: fixing.rate_e4 for fixing in fixings}
+    rates = {fixing.currency or genesis.currency: fixing.per_usd for fixing in fixings}
     for step in sorted(steps, key=lambda step: step.at_us):
         if isinstance(step.body, tx.FxFixing):
-            rates[step.body.currency or genesis.currency] = step.body.rate_e4
+            rates[step.body.currency or genesis.currency] = step.body.per_usd
     if currency not in rates:
         remedy = f"give the workload `days` per_usd = {{ {currency} = RATE }}, or remove this field"
         raise VerbError("relative", f"{currency} has no rate to start from; {remedy}")
-    return decimal_of(Fraction(rates[currency]) / UNIT_E4)
+    return decimal_of(rates[currency])

@@ -44,3 +44,16 @@ def fix(at: str, asset: str, **fields) -> dict:
 
 def planned[B](document: dict, type_: type[B]) -> list[B]:
     return [body for body in map(body_of, plan_of(load(document))) if isinstance(body, type_)]
+
+
+AMOUNTS = {"GOLD": "1 oz GOLD", "BILL": "10000 USD BILL", "BOND": "10000 USD BOND"}
+DAYS = {"kind": "days", "per_usd": {"EUR": 280}}
+DAILY_GOLD = {"kind": "commodity", "series": "GOLD", "price": 3000}
+
+
+def issue(at: str, series: str, **fields) -> dict:
+    return {"at": at, "issue": AMOUNTS[series], "to": "north"} | fields
+
+
+def sale(at: str, series: str, **fields) -> dict:
+    return {"at": at, "sell": AMOUNTS[series], "from": "north", "to": "south"} | fields

@@ -18,21 +18,18 @@ from nodes.ledger.succession import successor_of
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.loading.user_notation.scenario_toml import resolved_toml
 from scenarios.plan.context import cheap_context
-from tests.simulation.steps.quoted_market import fix, market, planned
+from tests.simulation.steps.quoted_market import (
+    AMOUNTS,
+    DAILY_GOLD,
+    DAYS,
+    fix,
+    issue,
+    market,
+    planned,
+    sale,
+)
 from tests.simulation.steps.vault_market import after, receipts
 from tests.unit.testing.markets import saved_digest
-
-AMOUNTS = {"GOLD": "1 oz GOLD", "BILL": "10000 USD BILL", "BOND": "10000 USD BOND"}
-DAYS = {"kind": "days", "per_usd": {"EUR": 280}}
-DAILY_GOLD = {"kind": "commodity", "series": "GOLD", "price": 3000}
-
-
-def issue(at: str, series: str, **fields) -> dict:
-    return {"at": at, "issue": AMOUNTS[series], "to": "north"} | fields
-
-
-def sale(at: str, series: str, **fields) -> dict:
-    return {"at": at, "sell": AMOUNTS[series], "from": "north", "to": "south"} | fields
 
 
 def cents_paid(document: dict) -> list[int]:

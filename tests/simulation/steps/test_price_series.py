@@ -14,7 +14,7 @@ from scenarios.plan.order import body_of
 from scenarios.plan.submissions import plan_of
 from scenarios.support.rng import Stream
 from tests.cases import sized
-from tests.simulation.steps.priced_market import DAILY_GOLD, DAYS, fix, issue, market, sale
+from tests.simulation.steps.quoted_market import DAILY_GOLD, DAYS, fix, issue, market, sale
 
 FIRST_DAY = date(2027, 3, 1)
 BUSINESS_DAYS = [FIRST_DAY + timedelta(days) for days in (0, 1, 2, 3, 4, 7, 8)]
