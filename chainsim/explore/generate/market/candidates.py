@@ -118,6 +118,8 @@ class Candidates:
         """Build a struct whose fields are copied from ``model``, generated, or left out."""
         values = {}
         for field in type_.fields:
+            if field.name == "exact_rate":
+                continue  # It must agree with ``rate_e4``, which a separate draw would not.
             old, kind = getattr(model, field.name, None), entry_kind_of(self._type, field.name)
             names = self._assets() if field.name == "amount" else self._preview.names[kind]
             can_name_target = any(unused in names for unused in self._unused_names)

@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from contextlib import suppress
 from datetime import date, timedelta
+from fractions import Fraction
 from functools import cache, lru_cache
 from typing import Any, Final
 
@@ -17,6 +18,8 @@ import msgspec
 from msgspec import inspect
 from msgspec.structs import replace
 
+from nodes.ledger.transactions import FxFixing
+from nodes.ledger.values.exchange_rates import HIGHEST_RATE, LOWEST_RATE, rate_decimal, stored_rate
 from scenarios.support.rng import PPM, Stream
 from scenarios.syntax.conversion import struct_type
 
@@ -86,6 +89,8 @@ class Fields:
         if not fields:
             return value
         field = self._stream.pick(_fields_by_size(type(value)) if self._by_size else fields)
+        if isinstance(value, FxFixing) and field.name == "exact_rate":
+            return replace(value, **self._finer_rate(value.per_usd))
         old = getattr(value, field.name)
         if field.default is not msgspec.NODEFAULT and old != field.default and self._one_in(4):
             new = field.default
@@ -99,6 +104,13 @@ class Fields:
             with suppress(ValueError):
                 return replace(value, **others | {field.name: new})
         return value
+
+    def _finer_rate(self, old: Fraction) -> dict[str, object]:
+        """The two fields of a fixing, which must agree, for a rate of nine digits near ``old``."""
+        near = old * (1 + Fraction(self._stream.between(-999, 999), 10**8))
+        within_range = min(max(near, LOWEST_RATE), Fraction(HIGHEST_RATE))
+        rate_e4, exact_rate = stored_rate(Fraction(rate_decimal(within_range)))
+        return {"rate_e4": rate_e4, "exact_rate": exact_rate}
 
     def _vary_value(self, type_: inspect.Type, name: str, old: Any) -> Any:
         """A value of ``type_``, near ``old`` unless that is unset."""
