@@ -185,6 +185,9 @@ class Prober:
         draft = self._candidates.draw(
             type_, target, stream.pick((model, _draft_of(aim.step), None))
         )
+        # The loader refuses most random settings, so a failure saved with them would not replay.
+        if draft and isinstance(draft.body, tx.SettingsUpdate):
+            return None
         # Sometimes replace the co-signatures by approvals signed in advance, perhaps just expired.
         if draft and draft.cosigners and not stream.below(8):
             until_us = self._preview.block.time_us + stream.pick((-1, 0, 0, PPM))
