@@ -25,7 +25,7 @@ from scenarios.plan.openings import planned_timetable
 from scenarios.plan.order import body_of
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, is_fully_converted
-from scenarios.syntax.raw import Raw, tables
+from scenarios.syntax.raw import Raw, table_at, tables
 from scenarios.tables.genesis_spec import PARTY_ROLES
 from scenarios.values.units import CLOCK_DAY_US, show_duration
 from scenarios.verbs.spec import Verb
@@ -89,6 +89,15 @@ def days_to_add(document: Raw, scenario: Scenario) -> Raw | None:
         daily = (load for load in workloads if isinstance(load, Coupons | Commodity))
         start_us = min((load.start for load in daily if is_fully_converted(load.start)), default=0)
     return {"kind": "days", "start": show_duration(start_us)}
+
+
+def evident_days(document: Raw) -> Raw | None:
+    """The result of ``days_to_add``, if a workload ``prices`` makes it plain before validation.
+    That spares a second reading of its file."""
+    has_prices = any(table.get("kind") == "prices" for table in tables(document, "workload"))
+    if not has_prices or opens_days(document) or "day" in table_at(document, "calendar"):
+        return None
+    return {"kind": "days", "start": show_duration(0)}
 
 
 def _expects_no_day(document: Raw) -> bool:

@@ -13,7 +13,7 @@ from decimal import Decimal
 from fractions import Fraction
 from functools import cached_property
 from itertools import pairwise
-from typing import Literal
+from typing import Final, Literal
 
 import msgspec
 
@@ -33,6 +33,8 @@ from scenarios.verbs.spec import Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.verbs import planned_fixings, surroundings_of
+
+_SHORTEST_MONTH: Final = 28
 
 
 class Prices(
@@ -120,7 +122,7 @@ class Prices(
         series = context.series(self.series)
         if series and not series.metal:
             needed = min(needed, self._source_date(context, series.maturity_date))
-        if needed <= last:
+        if needed - last <= self._last_period:
             return ""
         problem = f"{self._name} ends on {last}, but the run reaches {needed}"
         return f"{problem}, so {self.series} keeps its last value from then on"
@@ -179,7 +181,7 @@ class Prices(
             yield ScenarioError("values", "expected dates as keys, like { 2027-01-04 = 99.5 }")
             return
         start = self.from_ or genesis.first_business_day
-        if start < first or start > last + self._last_period:
+        if start < first or start - last > self._last_period:
             problem = f"{self._name} covers {first} to {last}, but not {start}"
             if self.from_:
                 yield ScenarioError("from", f"{problem}; choose a date that it covers")
@@ -189,10 +191,12 @@ class Prices(
 
     @property
     def _last_period(self) -> datetime.timedelta:
-        """The time for which the last value counts as current: just under the gap before it."""
+        """The time for which the last value counts as current. That is its own day, unless the
+        values are monthly or rarer."""
         dates = [day for day, _ in self._dated[-3:]]
         gaps = [later - earlier for earlier, later in pairwise(dates)]
-        return min(gaps, default=datetime.timedelta(1)) - datetime.timedelta(1)
+        days = min(gaps).days if gaps else 0
+        return datetime.timedelta(days - 1 if days >= _SHORTEST_MONTH else 0)
 
     def _verbs(self, context: Context) -> Iterator[Verb]:
         """Yield a ``fix`` for each day on which the value changes. Raises ``VerbError``."""

@@ -70,8 +70,8 @@ def find_layout(sheets: list[Sheet], options: Reading) -> Layout:
     preamble, below = sheet.rows[:first], sheet.rows[first:]
     # A row with neither a date nor a number beside it is a note.
     rows = [row for row in below if _is_observation(row, dated)]
-    if len(rows) < len(below):
-        notes = (quoted(row.text) for row in below if not _is_observation(row, dated))
+    lines = {row.line for row in rows}
+    if notes := [quoted(row.text) for row in below if row.line not in lines and row.text]:
         options.summary.note(f"skipped as notes: {join_capped(notes)}")
     numeric = _numeric_columns(rows, dated)
     top = _header_index(preamble, dated, numeric)

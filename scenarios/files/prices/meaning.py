@@ -17,6 +17,7 @@ from scenarios.files.decoding.sheets import FileError, Remedy, words
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.money_words import CURRENCY_WORDS
 from scenarios.values.commodity_units import replace_units_with_oz, size_in, unit_named
+from scenarios.values.price_doubts import price_doubt
 
 _SCALES: Final = {
     "%": Fraction(1),
@@ -91,12 +92,27 @@ def _of_debt(labels: Sequence[str], highest: Decimal, options: Reading) -> Meani
         problem = f"{quoted(labels[0])} may have prices or yields; if they are yields"
         choices = '"yield", in per cent, or "price", clean and per 100 of face value'
         raise _question(problem, "as", "yield", choices)
+    if "unit" not in options.parent:
+        _check_percent(as_, highest, options)
     is_in_points = re.search(r"\b(bps?|basis points)\b", text)
     unit = str(options.parent.get("unit", "bp" if is_in_points else "%"))
     if unit not in _SCALES and unit != options.currencies.get(str(options.parent.get("series"))):
         known = ", ".join(map(quoted, _SCALES))
         raise FileError(f"the unit of debt is one of {known}", remedy=Remedy.STATED)
     return Meaning(as_, factor=_SCALES.get(unit, Fraction(1)))
+
+
+def _check_percent(as_: str, highest: Decimal, options: Reading) -> None:
+    """Ask for the unit of debt's values that may not be in per cent. A workbook stores a cell that
+    shows 4.81% as 0.0481."""
+    if as_ == "yield":
+        is_doubtful = bool(options.summary.sheet) and highest < 1
+    else:
+        is_doubtful = not options.parent.get("relative") and bool(price_doubt(highest))
+    if is_doubtful:
+        unit = "fraction" if highest < _HIGHEST_YIELD else "per 1000"
+        problem = f"the highest {as_} is {highest}, which may not be in per cent; if it isn't"
+        raise _question(problem, "unit", unit, f"one of {', '.join(map(quoted, _SCALES))}")
 
 
 def _of_commodity(
@@ -146,6 +162,8 @@ def _of_commodity(
 
 def _currencies(text: str) -> set[str]:
     """The currencies that a label may name. A code is more exact than a word or a sign."""
+    # "per pound" is a weight, and XAUEUR is gold in euros.
+    text = re.sub(r"(?i:(per |/)pounds?)|\bX[A-Z]{2}(?=[A-Z]{3}\b)", " ", text)
     codes = set(re.findall(r"(?<![A-Z])[A-Z]{3}(?![A-Za-z])", text))
     if named := {code for code in codes & CURRENCIES.keys() if not code.startswith("X")}:
         return named

@@ -17,6 +17,7 @@ from scenarios.files import table
 from scenarios.files.column_questions import commonest
 from scenarios.files.decoding.sheets import FileError, Remedy, Sheet
 from scenarios.files.formats import normalise_sign, split_number
+from scenarios.files.number_formats import text_in_format
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.prices.layout import THIRTY_SECONDS, find_layout
 from scenarios.files.prices.meaning import meaning_of
@@ -90,7 +91,8 @@ def _number(cell: CellEntry, parsed: Table) -> tuple[Decimal, str]:
         sixty_fourths = 2 * int(parts[2]) + len(parts[3])
         if sixty_fourths < 64:
             return int(parts[1]) + Decimal(sixty_fourths) / 64, ""
-    return parsed.figure(cell)
+    number, mark = parsed.figure(cell)
+    return number, mark or (text_in_format(cell.format, number) if cell.format else "")
 
 
 def _by_date(rows: list[_Observation], parsed: Table) -> dict[date, Decimal]:

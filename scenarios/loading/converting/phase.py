@@ -36,6 +36,7 @@ from scenarios.loading.user_notation.notation import Notation, rewrite_early_val
 from scenarios.loading.user_notation.prices import unclear_price_errors
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.places.city_names import unify_cities, unify_owners
+from scenarios.plan.needed_days import evident_days
 from scenarios.plan.node_names import resolve_nodes
 from scenarios.plan.selectors import with_owners_resolved
 from scenarios.schema import Scenario
@@ -146,6 +147,8 @@ def expand_document(
     migration = Migration(read, short)
     migration.state_days(guess, load_base)
     add_coupons(read)
+    if added_days is None and read.newest_schema >= 6:
+        added_days = evident_days(document)
     if added_days:  # last, so that the other workloads keep their random numbers
         document.setdefault("workload", []).append(added_days)
     if not request.is_stored:

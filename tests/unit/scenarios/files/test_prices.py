@@ -10,6 +10,7 @@ import pytest
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.workload.prices import Prices
+from tests.unit.scenarios.formatted_workbooks import xlsx
 
 MARKET = """
 schema = 6
@@ -137,6 +138,7 @@ def test_a_publishers_shape_gives_its_dates_and_values(tmp_path, shape):
         ("Gold", "10", {"unit": "USD per gram"}, ("price", "USD", "311.034768")),
         ("EUR per 10 g", "100", {"home": "EUR"}, ("price", "EUR", "311.034768")),
         ("US cents per ounce", "2500", {"home": "EUR"}, ("price", "USD", "25")),
+        ("XAUEUR", "25", {"home": "EUR"}, ("price", "EUR", "25")),
         ("USD/kg", "800", {"series": "SILVER"}, ("price", "USD", "0.8")),
         ("Yield", "-0.25%", {"series": "BOND"}, ("yield", None, "-0.25")),
         ("Price", "99-16+", {"series": "BOND"}, ("price", None, "99.515625")),
@@ -164,6 +166,7 @@ def test_values_are_converted_to_the_series_unit(tmp_path, header, cell, fields,
         ("Date,Price\n2021-01-01,3.75", {"series": "BOND"}, {"as"}),
         ("Date,Price\n2021-01-01,1943.2", {"home": "EUR"}, {"unit"}),
         ("Date,Price\n2021-01-01,1943.2", {"home": "EUR", "unit": "?"}, {"unit"}),
+        ("Date,Price\n2021-01-01,0.995", {"series": "BOND", "as_": "price"}, {"unit"}),
         ("Date,USD\n2021-01-01,25.5", {"series": "SILVER"}, {"unit"}),
         ("Date,Price\n01/01/2021,1943.2\n01/02/2021,1950.5", {}, {"dates"}),
         ("Date,Metal,Price\n2021-01-01,Gold,1943.2\n2021-01-01,Silver,25.5", {}, {"where"}),
@@ -172,6 +175,24 @@ def test_values_are_converted_to_the_series_unit(tmp_path, header, cell, fields,
 )
 def test_an_ambiguous_file_gets_one_message_with_its_questions(tmp_path, text, fields, questions):
     assert asked(tmp_path, text, **fields) == questions
+
+
+@pytest.mark.parametrize(
+    ("header", "cell", "fields", "expected"),
+    [
+        ("Yield", (0.0481, "0.00%"), {"series": "BOND", "unit": "fraction"}, (None, "4.81")),
+        ("Gold", (1943.2, "EUR"), {"home": "EUR"}, ("EUR", "1943.2")),
+    ],
+)
+def test_a_workbooks_values_are_read_as_they_are_shown(tmp_path, header, cell, fields, expected):
+    xlsx(tmp_path / "book.xlsx", [["Date", header], [(date(2021, 1, 1), "yyyy-mm-dd"), cell]])
+    prices = read(tmp_path, "", file="book.xlsx", **fields)
+    assert (prices.unit, prices.values) == (expected[0], {"2021-01-01": Decimal(expected[1])})
+
+
+def test_a_workbooks_yields_that_may_be_fractions_get_a_question(tmp_path):
+    xlsx(tmp_path / "book.xlsx", [["Date", "Yield"], ["2021-01-01", (0.0481, "0.00%")]])
+    assert asked(tmp_path, "", file="book.xlsx", series="BOND") == {"unit"}
 
 
 def test_options_beside_the_file_select_one_of_several_series(tmp_path):
