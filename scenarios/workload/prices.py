@@ -88,10 +88,7 @@ class Prices(
             yield from self.submissions(context)
 
     def rules_needed(self) -> int:
-        is_computed = self.relative or self.as_ == "inverse"
-        if self._is_of_rates and (is_computed or has_fine_rate([self.values])):
-            return RuleSet.exact_rates.since
-        return RuleSet.market_prices.since
+        return (RuleSet.exact_rates if self._has_fine_rates else RuleSet.market_prices).since
 
     def fixings(self, context: Context) -> Iterator[Verb]:
         if is_fully_converted(self) and not any(self._field_problems(context)):
@@ -130,6 +127,12 @@ class Prices(
     @property
     def _is_of_rates(self) -> bool:
         return self.as_ in ("per_usd", "inverse")
+
+    @cached_property
+    def _has_fine_rates(self) -> bool:
+        """Whether a rate may have more than four decimals."""
+        is_computed = self.relative or self.as_ == "inverse"
+        return self._is_of_rates and (is_computed or has_fine_rate([self.values]))
 
     @property
     def _name(self) -> str:

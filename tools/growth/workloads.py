@@ -123,8 +123,8 @@ def prices(n: int) -> Files:
     """a business day with a new exchange rate from a published series"""
     days = (date(2020, 1, 1) + timedelta(number) for number in range(2 * n))
     values = ", ".join(f"{day} = {150 + number % 7}" for number, day in enumerate(days))
-    replay = workload("prices", series="PKR", as_="per_usd", from_=date(2020, 1, 1))
-    plan = workload("days", count=n) + f"{replay}values = {{ {values} }}\n"
+    replay = workload("prices", series="PKR", as_="per_usd")
+    plan = workload("days", count=n) + f"{replay}from = 2020-01-01\nvalues = {{ {values} }}\n"
     return scenario(n, LONG_GENESIS, plan, day_s=1, genesis="none")
 
 
