@@ -649,12 +649,10 @@ def surveyed_market(seed: int) -> Table:
     )
 
 
-def survey(
-    seeds: Iterable[int], *, outputs: bool = True, all_variants: bool = True
-) -> tuple[Counter[str], list[str]]:
+def survey(seeds: Iterable[int], *, all_reruns: bool = True) -> tuple[Counter[str], list[str]]:
     """For each relation, the number of scenarios in which it applied; and all its breaches.
 
-    Without ``all_variants``, each relation in ``OF_VARIANTS`` is left out once it has applied.
+    Without ``all_reruns``, a relation that needs a further run is left out once it has applied.
     """
     applied = Counter(dict.fromkeys((relation.__name__ for relation in RELATIONS), 0))
     breaches = []
@@ -663,15 +661,12 @@ def survey(
         for seed in seeds:
             trial = Trial(surveyed_market(seed))
             relations = [*OF_ONE_RUN]
-            for relation in OF_VARIANTS:
-                if all_variants or not applied[relation.__name__]:
-                    relations.append(relation)
-            if outputs:
-                relations.append(OF_OUTPUTS[seed % len(OF_OUTPUTS)])
             if "steps" in trial.market:
                 relations.append(done_verbs_explain_the_holdings)
-            if seed % 4 == 1:  # it runs the market again, to store it
-                relations.append(browsing_agrees)
+            reruns = [*OF_VARIANTS, OF_OUTPUTS[seed % len(OF_OUTPUTS)]]
+            if seed % 4 == 1:
+                reruns.append(browsing_agrees)
+            relations += [it for it in reruns if all_reruns or not applied[it.__name__]]
             for relation in relations:
                 cases = list(relation(trial))
                 applied[relation.__name__] += bool(cases)

@@ -9,7 +9,7 @@ from tests.reach import must_reach, reached
 
 pytestmark = pytest.mark.slow
 
-SEEDS = sized(range(6), range(60))
+SEEDS = sized((1, 2, 3), range(60))
 """``make acceptance AREA=absences`` runs other markets."""
 
 

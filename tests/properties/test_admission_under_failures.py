@@ -76,7 +76,7 @@ def scenario_of(case, *, admits):
 
 def simulate(case, *, admits):
     """The time at which each measured payment became final, and the history of the run."""
-    simulation = build(scenario_of(case, admits=admits))
+    simulation = build(scenario_of(case, admits=admits), memoise=True)
     results = []
     simulation.recorder.subscribe(Final, results.append)
     assert simulation.run().ok

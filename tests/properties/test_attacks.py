@@ -24,7 +24,7 @@ def test_generated_attacks_have_every_behaviour_under_both_protocols():
 
 def test_every_relation_applies_and_holds_in_generated_attacks():
     applied = Counter()
-    cases = [(seed, "") for seed in sized((0, 1, 6, 20, 24, 51), range(100))]
+    cases = [(seed, "") for seed in sized((0, 1, 6, 20), range(100))]
     for seed, behaviour in (*cases, (2, "veto"), (3, "fake-payment")):
         findings = examine(seed, behaviour)
         assert (seed, findings.broken) == (seed, [])

@@ -2,6 +2,7 @@
 
 import warnings
 from collections import Counter
+from collections.abc import Sequence
 
 import pytest
 
@@ -10,10 +11,15 @@ from tests.cases import sized
 from tests.properties.contract_markets import PROTOCOLS, contract_market
 from tests.simulation.steps.verb_market import codes
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
 
-SEEDS = sized([range(2)], [range(first, first + 50) for first in range(0, 300, 50)])
-GOVERNED_SEEDS = sized([range(1)], [range(first, first + 25) for first in range(0, 200, 25)])
+SEEDS = sized([range(3)], [range(first, first + 50) for first in range(0, 300, 50)])
+GOVERNED_SEEDS = sized([range(2)], [range(first, first + 25) for first in range(0, 200, 25)])
+
+
+def protocols_of(seed: int) -> Sequence[str]:
+    """Below full size, the protocols take turns by seed."""
+    return sized([PROTOCOLS[seed % len(PROTOCOLS)]], PROTOCOLS)
 
 
 def events_of(run) -> Counter:
@@ -39,7 +45,7 @@ def checked_events(seed: int, protocol: str, **options: bool) -> Counter:
 def test_generated_markets_with_contracts_pass_all_checks(seeds):
     events = Counter()
     for seed in seeds:
-        for protocol in PROTOCOLS:
+        for protocol in protocols_of(seed):
             events += checked_events(seed, protocol)
     assert {"trade", "coupon", "redemption", "FORCED_TRANSFER", "REDEEM"} <= events.keys()
 
@@ -48,6 +54,6 @@ def test_generated_markets_with_contracts_pass_all_checks(seeds):
 def test_generated_markets_with_a_governed_bond_pass_all_checks(seeds):
     events = Counter()
     for seed in seeds:
-        for protocol in PROTOCOLS:
+        for protocol in protocols_of(seed):
             events += checked_events(seed, protocol, is_governed=True)
     assert {"trade", "coupon", "redemption", "PAY_DUE"} <= events.keys()

@@ -84,7 +84,7 @@ def without_waits(value: Shown) -> Shown:
     return replace(value, transactions=sent)
 
 
-@pytest.mark.parametrize("seed", sized(range(len(GENERATORS)), range(200)))
+@pytest.mark.parametrize("seed", sized((0, 1, 2, 3, 14), range(200)))
 def test_pages_as_of_a_drawn_block_equal_those_of_a_run_that_stops_there(seed, tmp_path):
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")

@@ -24,7 +24,7 @@ from tests.properties.proofs import EXAMPLE, outsiders_facts
 
 pytestmark = pytest.mark.slow
 
-EDITS = sized(400, 5_000)
+EDITS = sized(200, 5_000)
 QUOTATION = re.compile(r'"(\\.|[^"\\])*"')
 WITHOUT_OWNER = re.compile(r"elm/usd(?! (of ash|for ash|\(account of ash\)|\(owner unknown\)))")
 

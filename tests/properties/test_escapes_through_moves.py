@@ -77,7 +77,7 @@ def escaping_market(seed: int, *, with_moves: bool) -> tuple[dict, int]:
 
 @pytest.mark.parametrize("seed", sized(range(len(ORDERS)), range(100)))
 def test_escaped_value_follows_its_owner_through_moves(seed):
-    for with_moves in (False, True):
+    for with_moves in sized([True], [False, True]):
         document, cents = escaping_market(seed, with_moves=with_moves)
         run = chainsim.run(chainsim.load(document))
         assert (with_moves, run.summary.figures["value_escaped"]) == (with_moves, cents)

@@ -13,7 +13,7 @@ from tests.cases import sized
 from tests.properties import recount
 from tests.properties.figures import compare
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_trials")]
 
 SITUATIONS = {
     2: "never-sent requests",

@@ -15,7 +15,7 @@ from tests.cases import sized
 from tests.properties.limited_markets import limited_market
 from tests.properties.site_relations import Trial
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 SEEDS = sized((11, 44, 76, 93), range(1, 151))
 FATES = ("settled", "not settled", "expired", "cancelled")
@@ -37,7 +37,7 @@ def disturbed_market(seed):
 def tried(market):
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # Some opening balances are above a limit.
-        return Trial(market)
+        return Trial(market, probes=False)
 
 
 def targets(fault):

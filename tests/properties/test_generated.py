@@ -24,7 +24,7 @@ def baseline(seed: int) -> Run:
 
 
 @pytest.mark.parametrize(
-    "seed", [1, 2, 3, 4, 21, 64, 121, 534, *sized([], [0, *range(5, 11), 32, 585])]
+    "seed", [1, 2, 4, 21, 64, 121, 534, *sized([], [0, 3, *range(5, 11), 32, 585])]
 )
 def test_generated_scenario_gets_the_verdict_that_its_faults_imply(seed: int) -> None:
     assert alarms(generate(seed), baseline(seed)) == []

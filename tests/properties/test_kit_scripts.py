@@ -132,7 +132,7 @@ def operations(protocol: str) -> st.SearchStrategy[Call]:
 @pytest.mark.parametrize("protocol", TYPES)
 @pytest.mark.filterwarnings("ignore:.*on simulated ordered or TCP links")
 def test_the_saved_file_of_any_script_gives_its_digest(protocol: str, tmp_path: Path) -> None:
-    @settings(max_examples=sized(12, 1000), deadline=None)
+    @settings(max_examples=sized(6, 1000), deadline=None)
     @given(
         script=st.lists(operations(protocol), min_size=4, max_size=14),
         transport=st.sampled_from(("datagram", "ordered", "tcp")),

@@ -196,7 +196,7 @@ def assert_bars(lines: list[Row], values: list[Any], outages: list[bool], least:
         assert sum(map(" ▁▂▃▄▅▆▇█".index, upper)) == max(0, eighths - 8)
 
 
-@pytest.mark.parametrize("number", sized([0, 1], list(range(50))))
+@pytest.mark.parametrize("number", sized([1], range(50)))
 def test_cells_of_a_generated_run_with_faults_match_its_trace(number: int, tmp_path: Path) -> None:
     scenarios = map(generate, range(100 * number, 100 * number + 100))
     assert_cells(next(scenario for scenario in scenarios if scenario.faults), tmp_path)

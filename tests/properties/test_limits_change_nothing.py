@@ -53,7 +53,7 @@ def run(market, options):
     return build(scenario, memoise=True, needs=for_summary(scenario) | {"longer-load"}).run()
 
 
-@pytest.mark.parametrize("seed", range(sized(2, 100)))
+@pytest.mark.parametrize("seed", sized([1], range(100)))
 def test_limits_change_neither_the_digest_nor_a_figure(seed):
     draw = Stream(seed, "limits")
     generate, duration_s = draw.pick(((moving_market, 150), (governed_market, 300)))

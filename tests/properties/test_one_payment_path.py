@@ -107,7 +107,7 @@ def assert_same_outcome(direct: Market, code: str, contract: Market, outcome: st
 
 
 @must_reach(made=5, blocked=3)
-@settings(max_examples=sized(80, 1500))
+@settings(max_examples=sized(50, 1500))
 @given(st.data(), PARTIES, PARTIES, AMOUNTS, st.sampled_from(ASSETS), st.booleans())
 def test_a_payment_has_the_outcome_of_a_transfer(data, payer, payee, amount, asset, travels):
     direct, contract = data.draw(twin_markets((payer, payee)))
@@ -135,7 +135,7 @@ def sell(market: Market, id_: str, seller: str, buyer: str, **terms) -> str:
 
 
 @must_reach(made=3, blocked=3)
-@settings(max_examples=sized(80, 1500))
+@settings(max_examples=sized(50, 1500))
 @given(st.data(), PARTIES, PARTIES, AMOUNTS, AMOUNTS, st.sampled_from([BOND, BOND, "USD"]))
 def test_a_trade_has_the_outcome_of_a_sale(data, seller, buyer, quantity, price, asset):
     direct, contract = data.draw(twin_markets((seller, buyer)))

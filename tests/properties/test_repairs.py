@@ -15,6 +15,7 @@ pytestmark = [
     pytest.mark.slow,
     pytest.mark.parametrize("protocol", ["pbft", "qbft"]),
     pytest.mark.parametrize("seed", sized([9, 22], range(200))),
+    pytest.mark.diagonal,
 ]
 
 

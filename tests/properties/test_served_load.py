@@ -123,7 +123,7 @@ def trend(rows: list[dict], since_us: int, stop_us: int) -> tuple[bool | None, f
     return None if 8 * last > span_us else True, 0
 
 
-@pytest.mark.parametrize("seed", sized((0, 1, 4), range(36)))
+@pytest.mark.parametrize("seed", sized((0, 1, 19), range(36)))
 def test_row_of_the_load_follows_from_the_exported_requests(seed, tmp_path):
     market, settings, rate, seconds = generated_test(seed)
     test = api_load(market, [f"--rate={rate}", f"--duration={seconds}s", *settings])

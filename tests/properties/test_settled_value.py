@@ -10,7 +10,7 @@ from tests.cases import sized
 from tests.properties.limited_markets import UNIT, limited_market
 from tests.properties.settled_value import settled_value
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
 
 
 def with_small_offers(market):

@@ -17,20 +17,17 @@ from tests.properties.sites import site_market
 
 pytestmark = pytest.mark.slow
 
-SEEDS = (160, 201, 166, 19)
-"""Each of these markets is run again for another output: report, dashboard, row and stress test."""
-FURTHER = (3017, 2, 7, 90, 20_200, 235)
-"""With these, the markets meet every relation. Seed 20,200 once had an unknown cause, and in
-the last market a party must move."""
+SEEDS = (20_200, 3017, 2, 19, 90, 166, 235)
+"""Together these markets meet every relation. The first four are cheap to run again, for report,
+dashboard, row and stress test. Seed 20,200 once had an unknown cause, and in the last market a
+party must move."""
 
 
 @pytest.mark.usefixtures("shared_runs")
 def test_every_relation_applies_to_some_market_and_holds_in_all():
-    is_full = sized(False, True)
-    applied, breaches = survey(sized(SEEDS, range(60)), all_variants=is_full)
-    also_applied, more_breaches = survey(FURTHER, outputs=is_full, all_variants=is_full)
-    applied.update(also_applied)
-    assert breaches + more_breaches == []
+    seeds = sized(SEEDS, sorted({*SEEDS, *range(60)}))
+    applied, breaches = survey(seeds, all_reruns=sized(False, True))
+    assert breaches == []
     assert [name for name, count in applied.items() if not count] == []
 
 

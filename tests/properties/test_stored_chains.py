@@ -5,7 +5,7 @@ import pytest
 from tests.cases import sized
 from tests.properties.stored_chains import GENERATORS, false_alarm
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
 
 
 @pytest.mark.parametrize("seed", sized((1, 2, 3, 6), range(len(GENERATORS))))

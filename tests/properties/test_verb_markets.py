@@ -14,7 +14,7 @@ pytestmark = pytest.mark.slow
 
 def test_generated_markets_end_alike_with_and_without_short_faults():
     codes, problems = Counter(), {}
-    for seed in sized(range(1, 13), range(1, 201)):  # Twelve have each style under each protocol.
+    for seed in sized(range(1, 5), range(1, 201)):  # Four have each style and each protocol.
         outcomes, problems[seed] = breaches(draw_market(seed))
         codes.update(outcomes)
     assert {seed: found for seed, found in problems.items() if found} == {}

@@ -119,7 +119,7 @@ def bars_around_faults(scenario: Scenario, path: Path) -> list[tuple[Any, ...]]:
     return shown
 
 
-@pytest.mark.parametrize("number", sized([0, 1], list(range(50))))
+@pytest.mark.parametrize("number", sized([1], range(50)))
 def test_bars_of_a_generated_run_with_faults_match_its_stored_trace(
     number: int, tmp_path: Path
 ) -> None:

@@ -10,6 +10,7 @@ from consensus.declaring.lookup import declaration_of
 from scenarios.loader import load_text
 from scenarios.support.rng import Stream
 from scenarios.values.units import SECOND_US
+from tests.cases import sized
 
 FAULTS_US = SECOND_US
 END_US = 20 * SECOND_US
@@ -80,7 +81,7 @@ def observe(text: str) -> tuple[Reach, Reach, bool]:
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 def test_blocks_are_decided_when_certain_and_never_when_impossible(protocol: str) -> None:
     answers = set()
-    for seed in range(20):
+    for seed in range(sized(10, 20)):
         text = draw_scenario(protocol, seed)
         of_checks, of_results, is_decided = observe(text)
         assert of_checks.certain <= is_decided <= of_checks.possible, text
