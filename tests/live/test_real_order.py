@@ -5,7 +5,7 @@ import pytest
 from chainsim.processes.local.run import started
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load_text
-from tests.simulation.markets.market_day import broken, executed, outage, pay, rows, script
+from tests.simulation.markets.market_day import broken, executed, pay, rows, script
 
 pytestmark = pytest.mark.slow
 
@@ -15,9 +15,9 @@ schema = 6
 name = "real-order"
 duration = "120s"
 ends_with_work = true
-validators = 4
+validators = 2
 clients.patience = "60s"
-faults = [{outage("0s", "2s").replace("crash", "isolate")}]
+faults = [{{ kind = "isolate", node = "v1", at = "0s", for = "2s" }}]
 workload = [{STEPS}]
 [genesis]
 include = "none"

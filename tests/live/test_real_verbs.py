@@ -36,6 +36,7 @@ expect.balance = [
 
 def test_a_move_takes_what_is_free_and_lists_what_is_frozen():
     steps = """duration = "60s"
+    validators = 1
     steps = [
       { onboard = "joe", by = "bourse" },
       { pay = "5 USD", from = "north", to = "joe" },
@@ -104,7 +105,8 @@ def test_a_candidate_that_is_not_current_in_time_gets_no_seat_and_no_later_block
 
 
 def test_a_real_client_gives_up_a_request_under_its_replaced_key():
-    text = replaced_key.market(replaced_key.recovery(), replaced_key.payment("4s"))
+    steps = replaced_key.recovery(), replaced_key.payment("4s")
+    text = replaced_key.market(*steps, more="validators = 1")
     with started(possible(load_text(text), skip_faults=False), Recorder()) as run:
         result = run.finish()
     failed = [line.step.code for line in result.expectations if line.step and not line.ok]

@@ -74,11 +74,11 @@ def test_a_deployment_changes_its_settings_while_one_node_is_down_and_another_is
 def test_the_verb_ends_on_real_processes_when_the_change_is_in_force() -> None:
     scenario = chainsim.load("""
     duration = "120s"
-    validators = 4
+    validators = 3
     genesis.include = "cash"
     consensus = { checkpoint_interval = 2, window = 4 }
     steps = [
-      { configure = { request_timeout = "5s", leaders = ["v3", "v2"] } },
+      { configure = { request_timeout = "5s", leaders = ["v2", "v1"] } },
       { pay = "1.00 PKR", from = "dealer-a", to = "dealer-b", wait = true },
     ]""")
     with started(possible(scenario, skip_faults=False), Recorder()) as run:
@@ -87,7 +87,7 @@ def test_the_verb_ends_on_real_processes_when_the_change_is_in_force() -> None:
         beginnings = run.simulation.measurement.forks.logs.origin().beginnings
     assert result.exit_code == 0
     assert committee is not None
-    assert committee.settings == EpochSettings(leaders=("v3", "v2"), request_timeout_us=5_000_000)
+    assert committee.settings == EpochSettings(leaders=("v2", "v1"), request_timeout_us=5_000_000)
     assert beginnings[1].state.settings == committee.settings, "evidence of epoch 1 needs this"
     [paid] = [b for b in result.chain if any(it.type == "TRANSFER" for it in b.receipts)]
     assert paid.header.epoch == 1
