@@ -27,7 +27,7 @@ pip install --no-compile --no-index --find-links "$scratch" 'chainsim[report]'
 PATH=$scratch/venv/bin:$PATH
 cd "$scratch/empty"
 for command in "run sovereign-day" "new my-first" "run my-first.toml" "replay @last --verify" "report @last" \
-    "stress sovereign-week --targets bank-a --every 8h" "designs quick quick"; do
+    "stress bonds-as-collateral --targets bank-b --every 8h" "designs quick quick"; do
     # shellcheck disable=SC2086  # split into arguments
     chainsim $command >"$scratch/output" 2>&1 || {
         cat "$scratch/output" >&2

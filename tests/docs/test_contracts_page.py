@@ -36,6 +36,7 @@ def test_the_excerpts_are_from_the_files_that_new_writes(tmp_path):
         assert passage in written
 
 
+@pytest.mark.usefixtures("shared_runs", "without_summary_runs")
 @pytest.mark.parametrize("remedy", REMEDIES)
 def test_each_remedy_has_the_gain_and_the_loss_of_the_table(remedy):
     stated = re.search(rf"^\| {remedy} \|.*\| ([\d,]+) \| ([\d,]+) \|$", GUIDE, re.MULTILINE)

@@ -44,8 +44,8 @@ code = "OK"
 count = 20
 """
 ENDLESS = SCENARIO.replace('stop = "1s"', 'stop = "60s"').replace("count = 20", "min = 1")
-ENDLESS += '[[faults]]\nkind = "pause"\nnode = "v3"\nat = "100ms"\n'
-PAIR = ENDLESS.replace("validators = 4", "validators = 2").replace('"v3"', '"v1"')
+ENDLESS = ENDLESS.replace("validators = 4", "validators = 2")
+PAIR = ENDLESS + '[[faults]]\nkind = "pause"\nnode = "v1"\nat = "100ms"\n'
 """A minimal network for shutdown tests: one validator runs, and one is paused."""
 FREQUENT_PROGRESS = (
     "from chainsim.cli import main; from chainsim.cli.common import progress; "
@@ -236,7 +236,8 @@ def test_the_dashboard_kills_a_real_process(begin, tmp_path) -> None:
 
 def test_suspending_all_processes_is_reported_without_failing_a_check(begin) -> None:
     """View changes and delays caused by the suspension don't count against the validators."""
-    run = begin("run", "./small.toml", "--real", "--json", "--set", "workload[0].stop=4s")
+    settings = "--set", "workload[0].stop=4s", "--set", "validators=2"
+    run = begin("run", "./small.toml", "--real", "--json", *settings)
     wait_for_a_block(run)
     machine = [*psutil.Process(run.pid).children(), psutil.Process(run.pid)]
     for process in machine:

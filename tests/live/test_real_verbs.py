@@ -17,6 +17,8 @@ from tests.simulation.steps.verb_market import market
 
 pytestmark = pytest.mark.slow
 
+TWO_SEATS = 'validators=["ministry", "cb"]'
+"""Each validator is a process, whose start takes most of a test's time."""
 SCENARIO = """
 duration = "120s"
 consensus = { request_timeout = "500ms", view_change_timeout = "1s" }
@@ -72,7 +74,9 @@ def test_a_stranger_is_onboarded_admitted_and_pays():
     ]"""
     recorder, executed = Recorder(), []
     recorder.subscribe(Executed, executed.append)
-    with started(possible(load_text(steps + MARKET), skip_faults=False), recorder) as run:
+    with started(
+        possible(load_text(steps + MARKET, overrides=[TWO_SEATS]), skip_faults=False), recorder
+    ) as run:
         result = run.finish()
         committee = run.world.committee()
     assert result.exit_code == 0
@@ -94,7 +98,9 @@ def test_a_candidate_that_is_not_current_in_time_gets_no_seat_and_no_later_block
       { pay = "1.00 USD", from = "north", to = "bank" },
       { at = "5s", pay = "2.00 USD", from = "north", to = "bank", wait = true },
     ]"""
-    with started(possible(load_text(steps + MARKET), skip_faults=False), Recorder()) as run:
+    with started(
+        possible(load_text(steps + MARKET, overrides=[TWO_SEATS]), skip_faults=False), Recorder()
+    ) as run:
         result = run.finish()
     assert result.exit_code == 0
     receipts = [receipt for block in result.chain for receipt in block.receipts]

@@ -1,5 +1,8 @@
 """A green verdict means that the file's business went as expected, however a fault was added."""
 
+from copy import deepcopy
+from functools import cache
+
 import pytest
 
 from scenarios.support.rng import Stream
@@ -28,12 +31,23 @@ def test_a_fault_misses_the_same_expectations_in_the_file_and_as_an_option(seed)
     assert as_option.exit_code == in_file.exit_code
 
 
-@pytest.mark.parametrize("seed", sized((1, 2, 3, 5, 6, 7, 11), range(1, 101)))
-def test_a_false_expectation_of_business_is_named_and_never_leaves_a_green_verdict(seed):
+@cache
+def truthful_market(seed):
+    """A market whose expectations all hold under its fault, and that fault."""
     document, fault = market(seed)
     document = with_true_expectations(document, ran(document, fault))
     assert missed(ran(document, fault)) == set()
-    kind = KINDS[seed % len(KINDS)]
+    return document, fault
+
+
+CASES = sized(
+    [(5, kind) for kind in KINDS], [(seed, KINDS[seed % len(KINDS)]) for seed in range(1, 101)]
+)
+
+
+@pytest.mark.parametrize(("seed", "kind"), CASES)
+def test_a_false_expectation_of_business_is_named_and_never_leaves_a_green_verdict(seed, kind):
+    document, fault = deepcopy(truthful_market(seed))
     document = falsified(document, kind, Stream(seed, "false"))
     # The test above shows that a fault misses the same expectations as an option.
     in_file = ran(document | {"faults": [fault]})

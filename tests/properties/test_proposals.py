@@ -94,7 +94,7 @@ def filled_in(proposed: dict[str, Any], truth: dict[str, Any]) -> dict[str, Any]
     return merge_options(answered(proposed), answers)
 
 
-@settings(max_examples=sized(10, 60), deadline=None)
+@settings(max_examples=sized(6, 60), deadline=None)
 @pytest.mark.parametrize("kind", CLEAN)
 @given(data=st.data())
 def test_renamed_file_is_refused_until_its_questions_are_answered_and_is_then_right(

@@ -33,7 +33,10 @@ def test_open_requests_equal_throughput_times_mean_finality(seed):
     assert reported == pytest.approx(sampled, rel=0.05)
 
 
-@pytest.mark.parametrize("kind", KINDS)
+# Below full size, the next test stands in for two of the kinds.
+@pytest.mark.parametrize(
+    "kind", [kind for kind in KINDS if kind not in sized(("censor", "slow-link"), ())]
+)
 def test_no_request_is_sent_and_completed_inside_one_stop(kind):
     for seed in range(sized(1, 30)):
         run = Case(seed, kind).run()
