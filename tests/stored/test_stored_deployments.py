@@ -31,8 +31,14 @@ DEPLOYMENTS = [
     for sample in (*SAMPLES, "successor")
     for commit in releases_with_deployment(sample)
 ]
-COLLECTED = in_turn(releases_with_deployment("pbft"), (*SAMPLES, "successor"))
-"""Collecting takes as long as operating, and the traces of a release all have the same format."""
+OPERATED = [
+    deployment
+    for deployment in in_turn(releases_with_deployment("pbft"), (*SAMPLES, "successor"))
+    if deployment in DEPLOYMENTS
+]
+"""The settings, traces and archives of a release have the same format in all its samples."""
+ONLY_BOOTED = [deployment for deployment in DEPLOYMENTS if sized(deployment not in OPERATED, True)]
+"""The samples differ in their logs and snapshots, which a validator reads when it boots."""
 PAYMENT = 'source = "bank-a/cash", target = "bank-b/cash", amount = "1.00 PKR"'
 BOND_OF_RULES_6 = (
     'id = "EQUAL", instrument = "bond", denomination = "100 PKR", issuer_account = "mof/cash", '
@@ -50,10 +56,10 @@ async def health_of(network: Network) -> str:
     return page
 
 
-async def restart_and_pay(network: Network, expected: dict, from_genesis: bool) -> None:
+async def assert_recorded_chain(network: Network, expected: dict, from_genesis: bool) -> None:
     blocks = expected["blocks"]
     height, tip_hash, _ = blocks[-1]
-    assert await network.heights() == [height] * 4
+    assert set(await network.heights()) == {height}
     for name, service in network.services.items():
         folder = network.folders[name]
         executed = block_hashes(Reader(folder.journals(name)[-1], folder.spec.declared).more())
@@ -61,6 +67,11 @@ async def restart_and_pay(network: Network, expected: dict, from_genesis: bool) 
         assert (len(executed) == height) == from_genesis or name == "v3"
         assert service.validator.chain.tip_hash.hex() == tip_hash
         assert set(expected["metrics"]) <= set(metric_types(service))
+
+
+async def restart_and_pay(network: Network, expected: dict, from_genesis: bool) -> None:
+    await assert_recorded_chain(network, expected, from_genesis)
+    height = len(expected["blocks"])
     if "health" in expected:  # recorded since 8c7a066
         page = expected["health"].partition("release ")[0]
         assert await health_of(network) == page.replace(V3_IS_DOWN, "")
@@ -70,7 +81,15 @@ async def restart_and_pay(network: Network, expected: dict, from_genesis: bool) 
     assert await network.heights() == [height + 1] * 4
 
 
-@pytest.mark.parametrize(("commit", "sample"), DEPLOYMENTS)
+@pytest.mark.parametrize(("commit", "sample"), ONLY_BOOTED)
+def test_a_released_validator_boots_alone_to_its_recorded_chain(
+    tmp_path: Path, commit: str, sample: str
+) -> None:
+    expected = restored(commit, sample, tmp_path)
+    operate(tmp_path, assert_recorded_chain, expected, sample != "snapshot", validators=["v0"])
+
+
+@pytest.mark.parametrize(("commit", "sample"), OPERATED)
 def test_a_released_deployment_replays_its_chain_accepts_a_payment_and_passes_collect(
     chainsim, tmp_path: Path, commit: str, sample: str
 ) -> None:
@@ -82,10 +101,9 @@ def test_a_released_deployment_replays_its_chain_accepts_a_payment_and_passes_co
     verified = verify_folder(tmp_path / "net/v2")
     assert (verified.complete, verified.tip) == (True, expected["blocks"][-1][1]), verified
     operate(tmp_path, restart_and_pay, expected, sample != "snapshot")
-    if (commit, sample) in COLLECTED:
-        summary, height = collected(chainsim), len(expected["blocks"]) + 1
-        assert summary["height"] == height
-        assert summary["transactions"]["final"] == height - expected.get("empty_blocks", 0)
+    summary, height = collected(chainsim), len(expected["blocks"]) + 1
+    assert summary["height"] == height
+    assert summary["transactions"]["final"] == height - expected.get("empty_blocks", 0)
 
 
 def test_collect_keeps_the_signed_checkpoints_in_the_traces_of_released_nodes(

@@ -22,7 +22,11 @@ from tests.stored.runs import (
 )
 from tests.unit.cli.conftest import Chainsim
 
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*may not repeat")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.filterwarnings("ignore:.*may not repeat"),
+    pytest.mark.usefixtures("without_summary_runs"),
+]
 
 MIX = "on a mix of branches A and B"
 

@@ -34,9 +34,12 @@ RESULT_FIELDS = {
 """The fields of a result in ``submit --json``, as released by 8c7a066."""
 
 COMMITS = releases_with_deployment("recovery")
-"""The releases that have these formats. Each of their files is opened, also below full size."""
+"""The releases that have these formats. Each format is opened, also below full size."""
 SOME_COMMITS = sized((COMMITS[0], COMMITS[-1]), COMMITS)
-"""The releases for a case that opens no other file than the remaining cases do."""
+"""The releases for a case that opens no other format than the remaining cases do. That of request
+files has never changed, and a retired chain is a validator's folder."""
+INTENT_COMMITS = sized(("8c7a066", "835668c", "26b127c", COMMITS[-1]), COMMITS)
+"""The releases that changed the fields of ``submissions.jsonl``, and the last one."""
 
 
 @pytest.fixture
@@ -100,7 +103,7 @@ def test_a_stored_queued_payment_and_offer_settle_and_a_stored_holiday_stays(
 @pytest.mark.parametrize(
     ("commit", "sample", "has_intents"),
     [
-        *product(COMMITS, ["snapshot"], [True]),
+        *product(INTENT_COMMITS, ["snapshot"], [True]),
         *product(SOME_COMMITS, ["snapshot"], [False]),
         *product(SOME_COMMITS, ["successor"], [True, False]),
     ],
@@ -163,7 +166,7 @@ def test_a_stored_chain_keeps_its_friday_weekend_and_a_coupon_in_a_cash_account(
     operate(tmp_path, work)
 
 
-@pytest.mark.parametrize("sample", ["pbft", "snapshot"])
+@pytest.mark.parametrize("sample", sized(["snapshot"], SAMPLES))
 def test_a_stored_chain_keeps_its_equal_coupons_and_its_netted_and_expired_payments(
     call, tmp_path: Path, sample: str
 ) -> None:
@@ -222,7 +225,7 @@ def test_a_stored_chain_keeps_its_pledges_its_overnight_credit_and_its_urgent_pa
     operate(tmp_path, work)
 
 
-@pytest.mark.parametrize("sample", ["pbft", "snapshot"])
+@pytest.mark.parametrize("sample", sized(["snapshot"], SAMPLES))
 def test_a_stored_chain_keeps_its_joint_admission_and_the_queue_share_of_a_firm(
     call, tmp_path: Path, sample: str
 ) -> None:
@@ -243,7 +246,7 @@ def test_a_stored_chain_keeps_its_joint_admission_and_the_queue_share_of_a_firm(
     operate(tmp_path, work)
 
 
-@pytest.mark.parametrize("sample", ["pbft", "snapshot"])
+@pytest.mark.parametrize("sample", sized(["snapshot"], SAMPLES))
 def test_a_stored_chain_keeps_its_direct_sale_its_protected_names_and_the_unit_of_a_commodity(
     call, tmp_path: Path, sample: str
 ) -> None:
@@ -259,10 +262,8 @@ def test_a_stored_chain_keeps_its_direct_sale_its_protected_names_and_the_unit_o
     operate(tmp_path, work)
 
 
-@pytest.mark.parametrize(
-    ("commit", "file"),
-    [*product(COMMITS, ["unsigned.json"]), *product(SOME_COMMITS, ["signed.json"])],
-)
+@pytest.mark.parametrize("file", ["unsigned.json", "signed.json"])
+@pytest.mark.parametrize("commit", SOME_COMMITS)
 def test_request_file_of_an_earlier_release_takes_effect_once_and_its_copy_is_a_duplicate(
     call, submit, tmp_path: Path, commit: str, file: str
 ) -> None:
@@ -275,7 +276,7 @@ def test_request_file_of_an_earlier_release_takes_effect_once_and_its_copy_is_a_
         assert (await call("sbp", "--send", str(tmp_path / "signed.json")))["code"] == "E_DUP"
         assert await free(call, "bank-a/cash") == expected["cash"] - 500
 
-    expected = restored(commit, "pbft", tmp_path)
+    expected = restored(commit, "snapshot", tmp_path)
     operate(tmp_path, work)
 
 
@@ -327,7 +328,7 @@ def test_recovery_file_of_an_earlier_release_applies_and_a_pending_payment_is_pa
         collected(chainsim)
 
 
-@pytest.mark.parametrize("commit", COMMITS)
+@pytest.mark.parametrize("commit", SOME_COMMITS)
 def test_chain_retired_by_a_recovery_in_an_earlier_release_can_be_exported(
     chainsim, tmp_path: Path, commit: str
 ) -> None:

@@ -48,6 +48,7 @@ def test_a_stored_trace_gives_its_moves_and_the_entry_nodes_of_its_requests() ->
     assert answers >= {("bank-a", "v2"), ("bank-c", msgspec.UNSET)}
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_a_stored_fault_of_both_sites_still_prevents_the_move(tmp_path: Path) -> None:
     """v2 crashes with ``sites = "both"``, and v3 with ``sites = "one"``."""
     repeated = api.run(str(RUNS[BOTH_SITES] / "scenario.toml"), out=tmp_path)

@@ -26,7 +26,11 @@ from tests.stored.runs import (
     VERBS,
 )
 
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*may not repeat")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.filterwarnings("ignore:.*may not repeat"),
+    pytest.mark.usefixtures("without_summary_runs"),
+]
 
 SAMPLES = STORED / "54e9525"
 LATER_SAMPLES = STORED / "696ca9d"

@@ -1,7 +1,7 @@
 """Runs a stored deployment with the current code, as an operator does after an upgrade."""
 
 import json
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +13,7 @@ from tests.stored.archives import unpack
 from tests.stored.deployment import restore_keys
 from tests.stored.releases import STORED
 from tests.unit.cli.conftest import Chainsim
-from tests.unit.processes.network import Network
+from tests.unit.processes.network import VALIDATORS, Network
 
 
 def restored(commit: str, sample: str, folder: Path) -> dict[str, Any]:
@@ -25,7 +25,12 @@ def restored(commit: str, sample: str, folder: Path) -> dict[str, Any]:
     return expected
 
 
-def operate(folder: Path, work: Callable[..., Awaitable[None]], *arguments: object) -> None:
+def operate(
+    folder: Path,
+    work: Callable[..., Awaitable[None]],
+    *arguments: object,
+    validators: Sequence[str] = VALIDATORS,
+) -> None:
     """Starts the validators an hour later, awaits ``work(network, *arguments)`` and stops them."""
     clock = trio.testing.MockClock(autojump_threshold=0)
 
@@ -33,7 +38,7 @@ def operate(folder: Path, work: Callable[..., Awaitable[None]], *arguments: obje
         clock.jump(3600)
         async with trio.open_nursery() as nursery:
             network = Network(folder / "net", nursery, clock, patch)
-            await network.start()
+            await network.start(*validators)
             await work(network, *arguments)
             await network.stop(*network.services)
 
