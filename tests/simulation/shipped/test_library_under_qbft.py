@@ -14,22 +14,18 @@ pytestmark = pytest.mark.slow
 
 SAMPLE = (
     "add-and-remove-validator",
-    "all-restart",
     "amnesia-beyond-f",
     "clocks-apart",
     "coalition-forks",
-    "coupon-day-partition",
-    "equivocating-primary",
     "future-flood",
     "key-rotation",
     "late-joiner",
     "mangled-messages",
     "ministry-censors-bids",
     "observer-follows",
-    "primary-crash",
-    "twins",
 )
-"""One scenario for each kind of fault. The rules of the market don't depend on the protocol."""
+"""Other files try crashes, partitions and equivocation under QBFT. The rules of the market don't
+depend on the protocol."""
 
 
 @pytest.mark.parametrize("name", sized(SAMPLE, NAMES))

@@ -43,7 +43,7 @@ def halted(length: str, protocol: str = "pbft") -> Scenario:
 
 @pytest.mark.parametrize("protocol", ["pbft", *sized([], ["qbft"])])
 def test_a_costly_halt_is_skipped_with_the_results_that_0_18_simulates(protocol) -> None:
-    given = halted("50m", protocol)
+    given = halted(sized("25m", "50m"), protocol)
     fast, slow = build(given), build(given, legacy=RELEASES["0.18.0"])
     skipped, simulated = fast.run(), slow.run()
     sent = sum(simulated.messages.sent.values())

@@ -53,7 +53,9 @@ def test_skipped_and_unskipped_runs_have_equal_verdicts_and_balances(case, seed)
     assert fast.balances == slow.balances
 
 
-@pytest.mark.parametrize("setting", ["consensus.protocol=raft", "network.transport=tcp", PAXOS])
+@pytest.mark.parametrize(
+    "setting", ["network.transport=tcp", *sized([], ["consensus.protocol=raft", PAXOS])]
+)
 def test_loss_delays_payments_between_skipped_periods(setting) -> None:
     clean = run(scenario(setting, MANY_PAYMENTS))
     lossy = run(scenario(setting, MANY_PAYMENTS, "network.loss=0.1"))
@@ -66,7 +68,9 @@ def test_request_ends_a_pause_of_losses_before_it_is_sent() -> None:
     recorder.subscribe(MessageMoved, moves.append)
     recorder.subscribe(Lost, losses.append)
     # The gaps are too short for a skip, whose end would also end the pause.
-    given = scenario("workload[0].rate=120/h", "workload[0].stop=30m", "network.loss=20%")
+    given = scenario(
+        "workload[0].rate=120/h", f"workload[0].stop={sized(15, 30)}m", "network.loss=20%"
+    )
     simulation = build(given, recorder)
     simulation.run()
     assert simulation.world.network.transmission.spared > 0

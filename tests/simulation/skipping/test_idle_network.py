@@ -27,7 +27,7 @@ faults = [{faults}]
 """Blocks at 2 s and 12 s; the second is a checkpoint. STATUS has backed off before it."""
 
 MAX_LATENCY_US = 25_000
-REPAIRS_MS = (50, 383, 717)
+REPAIRS_MS = sized((50, 717), (50, 383, 717))
 """Times of repair within a status interval; the first is the worst case without back-off."""
 
 
@@ -96,9 +96,9 @@ def test_back_off_does_not_slow_catching_up(protocol: str, case: str) -> None:
     ends_ms = [1000 * end_s + it for it in REPAIRS_MS]
     after = [catch_up_us(protocol, faults, end_ms) for end_ms in ends_ms]
     with swapped((BackOff, "tick", lambda _self: None)):
-        before = [catch_up_us(protocol, faults, end_ms) for end_ms in ends_ms]
-    assert min(before) > 0
-    assert max(after) <= max(before) + 2 * MAX_LATENCY_US
+        worst_before = catch_up_us(protocol, faults, ends_ms[0])
+    assert worst_before > 0
+    assert max(after) <= worst_before + 2 * MAX_LATENCY_US
 
 
 @pytest.mark.diagonal

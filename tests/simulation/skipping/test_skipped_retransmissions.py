@@ -10,6 +10,7 @@ from chainsim.studies.planning.usage import Meter
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageMoved, Repeated
 from scenarios.loader import load_text
+from tests.cases import sized
 from tests.properties.relations import as_if_long
 
 pytestmark = pytest.mark.slow
@@ -53,11 +54,16 @@ def second_fault(kind: str, fields: str) -> str:
         ("consensus.protocol=raft", ""),
         ("network.transport=tcp", ""),
         ("genesis.policies.request_window=2", ""),
-        ("consensus.view_change_timeout=5s", ""),
         ("seed=2", second_fault("crash", 'node = "dealer-a"')),
         ("seed=3", second_fault("crash", 'node = "v1"')),
-        ("seed=4", second_fault("isolate", 'node = "v1"')),
         ("seed=5", second_fault("skew", 'node = "dealer-a", by = "3s"')),
+        *sized(
+            [],
+            [
+                ("consensus.view_change_timeout=5s", ""),
+                ("seed=4", second_fault("isolate", 'node = "v1"')),
+            ],
+        ),
     ],
 )
 def test_skipped_retransmissions_keep_the_results_and_message_counts(setting, fault) -> None:
