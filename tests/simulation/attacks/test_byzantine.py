@@ -52,10 +52,12 @@ def test_the_correct_protocol_survives_each_behaviour_combined_with_a_crash(
     behaviour: str, node: str, n: int, seed: int
 ) -> None:
     crash = CRASH.format(node="v1" if node == "v0" else "v0")
-    run = Run(by_chance(behaviour, node, 0.5) + crash, n=n, seed=seed)
+    rate = sized(8, 20)
+    load = (f"workload[0].rate={rate}/s",)
+    run = Run(by_chance(behaviour, node, 0.5) + crash, n=n, seed=seed, settings=load)
     assert run.result.exit_code == ExitCode.OK, run.why()
     assert set(run.proven()) <= {node}
-    assert run.result.metrics["transactions_final"] == 40
+    assert run.result.metrics["transactions_final"] == 2 * rate
 
 
 @pytest.mark.parametrize("behaviour", PROVEN)
@@ -63,7 +65,7 @@ def test_a_validator_that_sends_conflicting_messages_is_proven_guilty(behaviour:
     node, more, kind = PROVEN[behaviour]
     more += f"\n{SILENT_PRIMARY if behaviour == 'bogus-view-change' else ''}"
     expect = f'[expect]\nculprits = ["{node}"]\n'
-    run = Run(byzantine(behaviour, node, more) + expect, seed=2)
+    run = Run(byzantine(behaviour, node, more) + expect, seed=2, settings=BRIEF)
     assert kind in run.proven()[node]
     assert set(run.proven()) == {node}
     assert run.result.exit_code == ExitCode.OK, run.why()

@@ -141,8 +141,7 @@ def test_forensics_convicts_exactly_the_coalition_with_verifiable_proofs() -> No
     "name",
     [
         "coalition-forks",
-        "equivocating-primary",
-        *sized([], ["equivocator-redeems-itself", "future-flood"]),
+        *sized([], ["equivocating-primary", "equivocator-redeems-itself", "future-flood"]),
     ],
 )
 def test_reported_evidence_verifies_offline_and_names_the_expected_culprits(name: str) -> None:

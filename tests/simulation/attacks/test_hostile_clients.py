@@ -20,6 +20,7 @@ from nodes.mempool import Mempool
 from nodes.validator import Validator
 from tests.cases import sized
 from tests.simulation.attacks import weakened
+from tests.simulation.attacks.byzantine_cases import BRIEF
 from tests.simulation.runs import MALLORY, Run
 from tests.unit.cli.printed import told
 
@@ -66,7 +67,7 @@ def test_only_one_payment_of_a_double_spend_succeeds() -> None:
 
 
 def test_a_replayed_request_executes_once() -> None:
-    run = attacked("replay", 'rate = "200/s"')
+    run = attacked("replay", 'rate = "200/s"', BRIEF)
     codes = run.receipts("mallory")
     assert codes["OK"] > 20
     assert set(codes) == {"OK"}
@@ -91,7 +92,7 @@ def test_no_forged_signature_moves_money() -> None:
 
 
 def test_ordered_malformed_requests_fail_with_e_schema() -> None:
-    codes = attacked("malformed", 'rate = "200/s"').receipts("mallory")
+    codes = attacked("malformed", 'rate = "200/s"', BRIEF).receipts("mallory")
     assert codes["E_SCHEMA"] > 20
     assert set(codes) == {"E_SCHEMA"}
 
@@ -153,8 +154,8 @@ def nothing_is_passed_on() -> AbstractContextManager[None]:
 
 def test_without_request_numbers_the_same_number_is_paid_twice() -> None:
     with weakened.no_filter_of_repeats():
-        assert "exactly-once" in attacked("double-spend", 'rate = "50/s"').broken()
-        assert "exactly-once" in attacked("replay", 'rate = "50/s"').broken()
+        assert "exactly-once" in attacked("double-spend", 'rate = "50/s"', BRIEF).broken()
+        assert "exactly-once" in attacked("replay", 'rate = "50/s"', BRIEF).broken()
 
 
 @pytest.mark.acceptance
@@ -178,5 +179,5 @@ def test_without_forwarding_requests_sent_to_one_backup_are_not_executed() -> No
 
 def test_without_key_checks_forged_requests_violate_validity_and_authority() -> None:
     with everything_is_authentic():
-        run = attacked("wrong-signature", 'rate = "50/s"')
+        run = attacked("wrong-signature", 'rate = "50/s"', BRIEF)
     assert {"validity", "authority"} <= set(run.broken())

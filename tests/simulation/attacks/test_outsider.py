@@ -17,6 +17,7 @@ from consensus.common.membership import Membership
 from nodes.touched import ATTACKS
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text
+from tests.cases import sized
 from tests.stored.runs import DIVERGED, RUNS
 from tests.unit.cli.printed import told
 
@@ -51,7 +52,7 @@ def balances(result):
     return {id_: ledger.balances for id_, ledger in result.end.ledgers.items()}
 
 
-@both
+@pytest.mark.parametrize("protocol", sized(["qbft"], ["pbft", "qbft"]))
 def test_outsider_changes_no_balance_and_gets_no_member_blamed(protocol):
     attacked = intruder(protocol)
     crashes = tuple(fault for fault in attacked.faults if fault.kind == "crash")

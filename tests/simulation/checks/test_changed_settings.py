@@ -15,6 +15,7 @@ from scenarios.faults import When
 from scenarios.faults.process import Crash, Restart
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
+from tests.cases import sized
 from tests.mutants.edits import table
 
 pytestmark = pytest.mark.slow
@@ -117,7 +118,7 @@ def test_a_primary_that_hands_the_lead_to_another_validator_is_found(name):
     assert found == {("liveness", "broken-invariant")}
 
 
-@PROTOCOLS
+@pytest.mark.parametrize("protocol", sized(["pbft"], ["pbft", "qbft"]))
 def test_a_chain_whose_new_leaders_are_all_down_fails_as_with_that_list_in_the_genesis(protocol):
     leaders, crash = 'leaders = ["v1"]', "crash node=v1 at=8s"
     changed = failures(scenario(QUICK, leaders, crash, protocol=protocol, stop="10s"))

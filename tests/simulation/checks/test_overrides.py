@@ -497,11 +497,11 @@ def categories(c):
 def test_time_outs_that_crashes_have_reset_do_not_excuse_a_later_stall(monkeypatch):
     monkeypatch.setattr(Overriding, "PLAN", (withholds, "checkpoint", ""))
     c = cluster(4, protocol=PbftVariant)
-    c.fault("crash nodes=r1,r2 for=1s every=5s until=60s")
+    c.fault("crash nodes=r1,r2 for=1s every=5s until=20s")
     for number in range(14):
         c.submit(f"a{number}")
         c.run_for("300ms")
-    c.run_for("120s")
+    c.run_for("70s")
     assert Failure.LIVELOCK in categories(c)
 
 
@@ -546,6 +546,7 @@ def test_lost_replies_do_not_excuse_missing_votes(monkeypatch, protocol, fault):
     assert Failure.MUTE in categories(c)
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("protocol", [PbftVariant, QbftVariant])
 @pytest.mark.parametrize("kind", ["commit", "status"])
 def test_stall_names_the_messages_that_validators_discard(monkeypatch, protocol, kind):

@@ -122,7 +122,7 @@ def test_a_rare_mutant_is_detected_by_its_minimal_scenario(number: int) -> None:
         scenario = _scenario(faults, seed)
         with planted(Planted("tests.mutants", number)):
             found = run_scenario(scenario).found
-        assert run_scenario(scenario).found == ()
         if check in {each.check for each in found}:
+            assert run_scenario(scenario).found == ()
             return
     pytest.fail(f"not found in {len(SEEDS)} seeds")

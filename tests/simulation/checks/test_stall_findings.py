@@ -13,6 +13,7 @@ from chainsim.runs import build
 from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.support.exit_codes import ExitCode
 from scenarios.loader import load_text
+from tests.cases import sized
 
 pytestmark = pytest.mark.slow
 
@@ -94,7 +95,6 @@ CAUSES = [
         ["consensus.protocol=besu", "consensus.block_max_txs=1", "expect.within=2s"],
     ),
     ("fault", "faults[0]", [fault('kind="mangle", type="commit", drop=true, at="2s"')]),
-    ("loss", "network.loss", ["network.loss=97%"]),
     ("loss", "network.loss", [PAXOS, "network.loss=100%"]),
     # This run waits for the bound of several hours, which one validator and client keep cheap.
     (
@@ -103,6 +103,7 @@ CAUSES = [
         [PAXOS, "network.loss=99.99%", "validators=1", "workload[0].stop=1100ms"],
     ),
     ("block-interval", "consensus.block_interval", ["consensus.block_interval=1500ms", WITHIN]),
+    *sized([], [("loss", "network.loss", ["network.loss=97%"])]),
 ]
 
 
@@ -115,6 +116,7 @@ def test_a_finding_names_the_cause_of_a_stall_and_its_setting(
     assert f"; see {setting}" in stall.explanation
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("transport", ["datagram", "ordered", "tcp"])
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "besu", "raft"])
 def test_the_loss_of_all_messages_is_blamed_without_a_wait_for_the_bound(protocol, transport):

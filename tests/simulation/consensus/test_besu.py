@@ -28,6 +28,8 @@ RESTART = '{kind="restart", nodes=["v1","v2","v3"], at="400s", downtime="2s"}'
 HUB = 'faults=[{kind="partition", groups=[["v1"],["v2"],["v3"]], bridge=["v0"], at="0s"}]'
 EARLY = "consensus.qbft.early_round_change=true"
 RESEND = "consensus.qbft.resend=true"
+QUIET = sized(["consensus.status_interval=10s"], [])
+"""For long outages whose length only the round timers decide."""
 
 
 def scenario(*settings):
@@ -153,7 +155,7 @@ def test_three_consecutive_failed_proposers_cost_three_doubling_timeouts(timeout
 @pytest.mark.parametrize("faults", [BOTH_RETURN, ONE_RETURNS])
 def test_outage_lasts_until_restarted_validators_reach_the_round_of_the_others(faults):
     # Round 9 is the first to last over 300 s, and rounds 0 to 8 take 511 s.
-    outage = last_outage(run(f"faults=[{faults}]"))
+    outage = last_outage(run(f"faults=[{faults}]", *QUIET))
     assert (outage.reason.kind, outage.length_us) == ("rounds-apart", about(511))
 
 
@@ -164,7 +166,7 @@ def test_early_round_change_resumes_within_three_status_intervals():
 
 @pytest.mark.slow
 def test_early_round_change_without_resending_waits_for_the_end_of_the_round():
-    outage = last_outage(run(f"faults=[{BOTH_RETURN}]", EARLY))
+    outage = last_outage(run(f"faults=[{BOTH_RETURN}]", EARLY, *QUIET))
     assert (outage.reason.kind, outage.until_us) == ("next-round", about(6 + 511))
 
 
@@ -175,6 +177,7 @@ def test_outage_outlasts_a_healed_partition_until_the_next_round_begins(transpor
         "consensus.besu={blockperiodseconds=3, requesttimeoutseconds=6}",
         'faults=[{kind="partition", groups=[["v0","v1"],["v2","v3"]], at="4s", for="4m"}]',
         *transport,
+        *QUIET,
     )
     result = run(*settings)
     assert max(block_gaps(result)) == about(3 + 6 + 12 + 24 + 48 + 96 + 192)
@@ -199,7 +202,7 @@ def test_restart_of_one_validator_that_forgets_its_round_adds_no_safety_note():
 def test_capped_round_timeout_ends_a_stall_only_together_with_early_round_change():
     capped = (f"faults=[{ONE_RETURNS}]", "consensus.besu.maxrequesttimeoutseconds=8")
     assert last_outage(run(*capped, EARLY, RESEND)).length_us < (3 + 8) * SECOND
-    assert not run(*capped, "duration=6m", exit_code=4).chain[5:]
+    assert not run(*capped, "duration=6m", *QUIET, exit_code=4).chain[5:]
 
 
 @pytest.mark.slow

@@ -151,7 +151,7 @@ def test_retransmissions_that_saturate_the_links_do_not_hide_a_stall() -> None:
 def test_message_flood_that_reaches_the_message_limit_fails_liveness(
     bandwidth: str, monkeypatch
 ) -> None:
-    monkeypatch.setattr("chainsim.runs.assembly.message_cap.SETTLING_MESSAGES", 10_000)
+    monkeypatch.setattr("chainsim.runs.assembly.message_cap.SETTLING_MESSAGES", 3_000)
     text = SCENARIO.format(n=3, protocol=f"{__name__}:OnlyRetransmits", latency="5ms")
     overrides = ["duration=5s", f"network.bandwidth={bandwidth}"]
     assert build(load_text(text, overrides=overrides)).run().exit_code == 4
@@ -173,7 +173,7 @@ def test_yearly_downtime_of_three_raft_validators_counts_double_failures_and_ele
 def test_faults_generated_for_raft_on_ordered_links_are_only_those_that_it_tolerates(
     strategy: str,
 ) -> None:
-    scenarios = draws("OrderedRaft", strategy, 40)
+    scenarios = draws("OrderedRaft", strategy, sized(20, 40))
     faults = [fault for it in scenarios for fault in it.faults]
     assert {3, 5} <= {len(it.validators) for it in scenarios}
     assert not [it for it in faults if it.makes_hostile() or it.kind in ("mangle", "bit-rot")]

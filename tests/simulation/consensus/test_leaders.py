@@ -119,6 +119,7 @@ def test_a_list_that_cannot_be_followed_is_refused_with_its_reason(settings, rea
     assert reason in refusal(BASE, **{"leaders": ["v0", "v1"], **settings})
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.parametrize("own_order", [False, True])
 def test_a_proof_of_cheating_verifies_only_with_the_true_leaders(own_order, tmp_path):
     settings = {"consensus.leaders": ["v3", "v2"]}

@@ -5,6 +5,7 @@ import pytest
 from chainsim.testing import CheckFailed, Cluster, cluster
 from consensus.causes import Cause
 from consensus.qbft import rounds
+from tests.simulation.attacks.byzantine_cases import BRIEF
 from tests.simulation.runs import Run
 
 pytestmark = pytest.mark.slow
@@ -39,7 +40,7 @@ def test_a_silent_proposer_costs_a_round_at_each_of_its_turns() -> None:
 def test_qbft_tolerates_f_byzantine_validators(behaviour: str) -> None:
     n, nodes = (7, ["v0", "v2"]) if behaviour == "collude" else (4, ["v0"])
     fault = f'[[faults]]\nkind = "byzantine"\nnodes = {nodes}\nbehaviour = "{behaviour}"\n'
-    run = Run(fault, n=n, settings=("consensus.protocol=qbft",))
+    run = Run(fault, n=n, settings=("consensus.protocol=qbft", *BRIEF))
     assert run.result.exit_code == 0, run.why()
     assert set(run.proven()) <= set(nodes)
 

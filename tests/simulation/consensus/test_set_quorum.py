@@ -79,6 +79,7 @@ def test_the_textbook_formula_forks_six_validators(protocol):
     assert 'a fork; the setting consensus.quorum = "2f+1" is unsafe: it lets 3 of 6' in detail
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("quorum", "crashed", "serves"), [(2, ["v2", "v3"], True), ("n", ["v3"], False)]

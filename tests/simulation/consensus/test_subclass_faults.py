@@ -73,13 +73,16 @@ def base(protocol, *settings):
 @pytest.mark.parametrize(("name", "subclass"), [("pbft", Pbft), ("qbft", Qbft), ("raft", Raft)])
 def test_sweep_draws_the_same_faults_for_a_subclass(name, subclass):
     shipped, own, kinds = base(name), base(subclass), set()
-    for seed in range(sized(40, 300)):
+    only_byzantine = {"outsider", "diverge"}
+    for seed in range(300):
         for_own = drawn(own, "random", model_of(own), seed)
         for_shipped = drawn(shipped, "random", model_of(shipped), seed)
         assert for_own.consensus.leaders == for_shipped.consensus.leaders
         assert for_own.faults == for_shipped.faults
         kinds.update(fault.kind for fault in for_own.faults)
-    assert ({"outsider", "diverge"} <= kinds) == (name != "raft")
+        if seed >= sized(10, 300) and (name == "raft" or only_byzantine <= kinds):
+            break
+    assert (only_byzantine <= kinds) == (name != "raft")
 
 
 @pytest.mark.parametrize(("name", "subclass"), [("pbft", Pbft), ("qbft", Qbft)])

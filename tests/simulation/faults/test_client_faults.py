@@ -72,13 +72,16 @@ def test_a_client_with_an_intact_disk_completes_its_payments_in_order_after_a_fa
     assert own == list(enumerate(planned, 1)), "in the order in which its user wanted them"
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("name", LOST)
-def test_client_that_lost_its_disk_continues_with_unused_request_numbers(name: str) -> None:
-    for settings in ((), ("genesis.policies.request_window=4",)):
-        run = Run(LOST[name], settings=settings)
-        open_then = PAYMENTS - run.result.measures.transactions.final
-        assert open_then <= 4
-        assert_all_done_once(run, open_then)
+@pytest.mark.parametrize("settings", [("genesis.policies.request_window=4",), ()])
+def test_client_that_lost_its_disk_continues_with_unused_request_numbers(
+    name: str, settings: tuple[str, ...]
+) -> None:
+    run = Run(LOST[name], settings=settings)
+    open_then = PAYMENTS - run.result.measures.transactions.final
+    assert open_then <= 4
+    assert_all_done_once(run, open_then)
 
 
 @pytest.mark.parametrize(

@@ -9,6 +9,7 @@ from chainsim.support.exit_codes import ExitCode
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import LASTING
 from scenarios.support.rng import PPM
+from tests.cases import sized
 from tests.simulation.faults.disturbances import DISTURBANCES
 from tests.simulation.runs import LATER, LATER_US, MALLORY, Run
 
@@ -28,6 +29,10 @@ ALONG = {
     "bit-rot": '[[faults]]\nkind = "restart"\nnode = "v1"\nat = "1400ms"\n',
 }
 """Additional faults that expose the damage of a disk fault."""
+LOAD = sized(("workload[0].rate=10/s",), ())
+ALIKE = ("skew/back", "drift/slow", "flood", "malformed", "wrong-signature", "partial-send")
+"""Faults that end in the same way as another fault of a clock, or another attack of a client."""
+SAMPLE = [name for name in DISTURBANCES if name not in ALIKE]
 
 
 def disturbed(name: str) -> Run:
@@ -35,12 +40,13 @@ def disturbed(name: str) -> Run:
     if not fields.startswith("kind"):
         fields = f'kind = "{name}"\n{fields}'
     timing = TIMES.get(name, 'at = "1s"\nfor = "1500ms"')
-    return Run(f"{LATER}{MALLORY}\n[[faults]]\n{fields}\n{timing}\n{ALONG.get(name, '')}")
+    faults = f"[[faults]]\n{fields}\n{timing}\n{ALONG.get(name, '')}"
+    return Run(f"{LATER}{MALLORY}\n{faults}", settings=LOAD)
 
 
 @cache
 def undisturbed() -> Run:
-    return Run(LATER + MALLORY)
+    return Run(LATER + MALLORY, settings=LOAD)
 
 
 def residue(run: Run) -> list[str]:
@@ -73,7 +79,7 @@ def test_every_temporary_fault_kind_has_a_healing_test() -> None:
     assert {name.partition("/")[0] for name in DISTURBANCES} | LASTING | {"diverge"} == set(FAULTS)
 
 
-@pytest.mark.parametrize("name", DISTURBANCES)
+@pytest.mark.parametrize("name", sized(SAMPLE, DISTURBANCES))
 def test_a_healed_fault_leaves_balances_and_vote_counts_as_in_a_fault_free_run(name: str) -> None:
     run, calm = disturbed(name), undisturbed()
     assert run.result.exit_code == ExitCode.OK, run.why()

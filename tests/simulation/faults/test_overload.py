@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.parametrize("protocol", PROTOCOLS)]
 def test_load_of_twice_the_capacity_keeps_goodput_high_and_causes_no_view_change(protocol) -> None:
     limits = [("link", 4), ("signing", 100)]
     for name, clients in sized(limits[:1] if protocol == "qbft" else limits[1:], limits):
-        share, load = goodput_share(protocol, name, clients, seconds=14)
+        share, load = goodput_share(protocol, name, clients, seconds=sized(8, 14))
         assert share > 0.8, name
         assert (load.views_left, load.failed) == ([], []), name
 

@@ -78,6 +78,7 @@ def test_stall_names_the_isolated_validator_and_the_first_loss(tmp_path, protoco
     assert summary.service.periods[-1].cause == f"v1, v2 are down; {node} is cut off"
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_outage_lists_its_phases_in_order(tmp_path):
     crashes = crash("v1", "1s") + ', for = "2s"', crash("v2", "2s")
     text = text_of(PBFT, 4, 'kind = "isolate", node = "v3", at = "1s"', *crashes)
@@ -103,6 +104,7 @@ def forked(tmp_path_factory):
     return summary_of(tmp_path_factory.mktemp("fork"), FORK)
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_key_of_a_halted_member_completes_the_quorum(forked):
     assert [node.id for node in forked.nodes if "halted" in node.waits_for] == ["v0", "v3"]
     assert forked.service.time_us("no-quorum") == 0

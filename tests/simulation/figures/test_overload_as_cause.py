@@ -38,6 +38,7 @@ def summary_of(text, *settings):
     return api_run(MARKET + text, settings, trace="off").summary
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.parametrize("rate", [5, 10], ids=["no request is late", "requests are late"])
 def test_sale_without_a_time_is_delayed_by_an_overload(rate):
     figures = summary_of(SALE + load(rate), *BESU, "consensus.block_max_txs=3").figures
@@ -51,6 +52,7 @@ def test_sale_without_a_time_is_not_delayed_by_slow_blocks_beside_a_light_load()
     assert figures["obligations_delayed"] == 0
 
 
+@pytest.mark.usefixtures("short_trials")
 @pytest.mark.parametrize(
     ("settings", "limit"),
     [
@@ -66,12 +68,14 @@ def test_overload_that_stops_the_service_is_limited_by_its_resource(settings, li
     assert load_limit_of(served).name == limit
 
 
+@pytest.mark.usefixtures("short_trials")
 def test_overload_beside_a_crash_is_limited_by_its_setting():
     settings = *BESU, "consensus.block_max_txs=3", "--fault=crash node=v1 at=1s"
     (served,) = summary_of(load(10, "7s"), *settings).load.steady
     assert (served.delay, load_limit_of(served).name) == ("outage", "consensus.block_max_txs")
 
 
+@pytest.mark.usefixtures("without_trials")
 def test_mild_overload_gets_a_verdict_although_a_crash_interrupts_all_its_requests():
     settings = *BESU, "consensus.block_max_txs=6", "--fault=crash node=v3 at=0s"
     (served,) = summary_of(load(5, "7s"), *settings).load.steady

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.cases import sized
 from tools.acceptance import published, testbed
 from tools.acceptance.command import ROOT
 
@@ -18,7 +19,9 @@ def test_bft_smart_latencies_on_aws_are_predicted_within_three_percent() -> None
         assert f"| {published.BFT_SMART_MS[name]} ms | {ms:.1f} ms |" in PAGE
 
 
-@pytest.mark.parametrize(("system", "sites"), testbed.LATENCIES_MS)
+@pytest.mark.parametrize(
+    ("system", "sites"), sized([("etcd", "abc"), ("bft-smart", "abcd")], testbed.LATENCIES_MS)
+)
 def test_testbed_latencies_are_predicted_as_the_page_states(system: str, sites: str) -> None:
     measured, predicted = testbed.LATENCIES_MS[system, sites], testbed.latencies_ms(system, sites)
     assert predicted == pytest.approx(measured, rel=0.03 if system == "etcd" else 0.1)

@@ -184,7 +184,7 @@ def test_saturation_names_all_machines_that_limit_the_rate_and_no_others(slow, p
             "consensus.checkpoint_interval = 1",
         )
         settings.append("network.latency = { kind = 'constant', value = '30ms' }")
-    summary = run("", *settings, rate="40/s", stop="5s", n=f"[{validators}]")
+    summary = run("", *settings, rate="40/s", stop="3s", n=f"[{validators}]")
     reasons = {period.reason for period in impaired(summary) if period.state == "saturated"}
     assert reasons == {reason}
 

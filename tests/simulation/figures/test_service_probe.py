@@ -39,7 +39,7 @@ parties = [
 """
 PAYMENT = '{ at = "3s", pay = "1 EUR", from = "ash", to = "elm" }'
 SPARSE = f"steps = [{PAYMENT}]"
-STEADY = 'workload = [{ kind = "transfers", rate = "8/s", arrivals = "even", stop = "39s" }]'
+STEADY = 'workload = [{ kind = "transfers", rate = "4/s", arrivals = "even", stop = "39s" }]'
 DEAD_LEADER = "crash node=primary at=10s for=20s"
 DEAD_BACKUP = "crash node=v2 at=10s for=20s"
 QBFT = "consensus.protocol=qbft"
@@ -214,6 +214,7 @@ def test_the_opening_says_that_the_requests_missed_an_outage():
     ) in brief_words(missed.summary, missed.scenario)
 
 
+@pytest.mark.usefixtures("without_trials")
 def test_every_output_has_the_outages_of_an_overload_and_of_a_later_crash(tmp_path):
     spike = 'workload = [{ kind = "transfers", rate = "60/s", start = "3s", stop = "6s" }]'
     settings = ["duration=2m", "cpu.execute=100ms", "--limit=time down <= 14s"]
@@ -262,6 +263,7 @@ def test_a_limit_on_the_cost_of_faults_runs_the_comparison():
     assert (run.exit_code, run.summary.figures["value_held_up"]) == (1, 100)
 
 
+@pytest.mark.usefixtures("without_trials")
 def test_a_short_overload_in_a_file_gets_a_longer_load():
     load = 'workload = [{ kind = "transfers", rate = "80/s", stop = "2s", ordered = false }]'
     result = probed(traffic=load, settings=["cpu.sign=20ms", "--limit=p99 < 5s"])

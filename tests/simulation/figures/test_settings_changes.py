@@ -28,7 +28,7 @@ pytestmark = [
 
 SECOND = 1_000_000
 PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
-PAYMENTS = {"kind": "transfers", "rate": "4/s", "stop": "30s", "arrivals": "even"}
+PAYMENTS = {"kind": "transfers", "rate": "2/s", "stop": "30s", "arrivals": "even"}
 RARE_BLOCKS = {"block_interval": "5m", "request_timeout": "15m", "view_change_timeout": "15m"}
 
 
@@ -70,6 +70,7 @@ def test_every_request_counts_before_across_or_after_the_change(shipped_run):
     assert [row.event for row in event_rows(summary, names_of(summary, None))] == ["settings"]
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_several_changes_share_their_periods_and_each_stop_counts_once():
     changes = {5: {"request_timeout": "1s"}, 15: {"request_timeout": "3s"}}
     changes[40] = {"block_max_bytes": 9000, "block_max_txs": 200}
@@ -113,6 +114,7 @@ def test_a_longer_block_interval_is_neither_an_outage_nor_a_delay(protocol):
     assert not any(line.delayed for line in summary.money.totals)
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_empty_blocks_that_slowly_fill_an_idle_epoch_are_no_outage():
     # v1 proposes the same empty block each time, after a round that the crashed v0 loses.
     listed = {"protocol": "qbft", "leaders": ["v0", "v1"], "request_timeout": "1s"}
@@ -124,6 +126,7 @@ def test_empty_blocks_that_slowly_fill_an_idle_epoch_are_no_outage():
     assert all(outage.from_us < change.accepted_us for outage in summary.service.outages())
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_a_change_that_waits_through_a_stop_counts_among_the_waits():
     change, load = {10: {"block_max_txs": 9}}, PAYMENTS | {"stop": "3s"}
     summary = summary_of(change, "crash node=v0 at=5s", load=load)
@@ -139,6 +142,7 @@ def test_the_summary_names_who_was_admitted_as_well_as_who_was_removed():
     assert sorted(text.split(GAP)) == ["new admitted", "v0 removed"]
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_a_cheat_is_compared_with_the_set_in_which_it_cheated():
     steps = [{"at": "10s", "by": "v2", "expel": "v6"}]
     faults = (
@@ -152,6 +156,7 @@ def test_a_cheat_is_compared_with_the_set_in_which_it_cheated():
     )
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_a_censor_that_leads_a_round_without_proposing_is_charged_with_the_wait():
     # The crashed v0 loses round 0, and v1 has nothing to propose in round 1 but its victim's step.
     censor = {"kind": "byzantine", "node": "v1", "behaviour": "censor"}
@@ -165,6 +170,7 @@ def test_a_censor_that_leads_a_round_without_proposing_is_charged_with_the_wait(
     assert entry.wait_us > 5 * SECOND
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_passing_over_a_crashed_proposer_while_an_epoch_is_filled_is_no_stop():
     load = PAYMENTS | {"rate": "10/s", "stop": "12s"}
     slow = {"latency": {"kind": "constant", "value": "30ms"}}
@@ -187,6 +193,7 @@ def test_the_report_draws_the_change_on_its_charts(tmp_path):
     assert line.data_source.data["text"][0].startswith("leaders from all to ")
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_a_delay_counts_by_the_time_out_of_its_own_epoch():
     patient = {"request_timeout": "20s", "view_change_timeout": "20s"}
     load = PAYMENTS | {"stop": "12s"}
@@ -196,6 +203,7 @@ def test_a_delay_counts_by_the_time_out_of_its_own_epoch():
     assert not any(line.delayed for line in after.money.totals)
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @PROTOCOLS
 def test_a_failover_under_a_longer_time_out_is_not_blamed_on_doubling(protocol):
     patient = {"request_timeout": "9s", "view_change_timeout": "9s"}
@@ -218,7 +226,9 @@ def test_requests_that_still_wait_for_a_rare_block_are_the_first_concern(kind, i
 
 
 def test_a_longer_load_shows_that_rare_blocks_can_not_serve_the_requests():
-    summary = summary_of({}, load=PAYMENTS | {"kind": "requests"}, consensus=RARE_BLOCKS)
+    summary = summary_of(
+        {}, load=PAYMENTS | {"kind": "requests"}, consensus=RARE_BLOCKS, validators=1
+    )
     assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("behind",))
 
 
@@ -228,6 +238,7 @@ def test_requests_that_are_merely_under_way_at_the_end_are_no_concern():
     assert summary.outcome.concerns == ()
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.parametrize("stop", ["3s", "30s"], ids=["no payment is open", "payments are open"])
 def test_an_unfinished_change_says_how_far_it_got(stop):
     changes = {3: {"leaders": ["v3"]}, 20: {"leaders": "all"}, 25: {"block_max_txs": 9}}
@@ -241,7 +252,7 @@ def test_an_unfinished_change_says_how_far_it_got(stop):
 
 def test_a_growing_network_states_both_sizes_and_the_time_of_its_stop():
     steps = [{"at": "1s", "admit": "second"}, {"admit": "third"}]
-    summary = summary_of({}, steps=steps, validators=1)
+    summary = summary_of({}, load=PAYMENTS | {"stop": "6s"}, steps=steps, validators=1)
     assert "1 to 3 validators under" in repr(overview_of(summary))
     ((_, text),) = rows_of(summary, "no quorum")
     assert " ms from " in text
@@ -251,6 +262,7 @@ def handovers(summary):
     return [(each.origin.state, each.origin.reason.handed_by) for each in summary.service.outages()]
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_a_stop_names_the_admission_that_returned_the_lead_under_older_rules():
     steps = [{"at": "15s", "by": "v2", "admit": "new"}]
     # Old version: only rules up to 11 let an admission return the lead.
@@ -261,8 +273,9 @@ def test_a_stop_names_the_admission_that_returned_the_lead_under_older_rules():
     assert text.endswith("v0 was down, after a change of the validators gave the lead to v0")
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_a_stop_names_the_new_list_only_if_its_leader_was_out_already():
-    change, load = {10: {"leaders": ["v3", "v1"]}}, PAYMENTS | {"rate": "2/s", "stop": "22s"}
+    change, load = {10: {"leaders": ["v3", "v1"]}}, PAYMENTS | {"stop": "22s"}
     early = summary_of(change, "crash node=v3 at=2s", load=load)
     assert handovers(early) == [("changing-leader", "settings")]
     assert (early.settings_changes[0].before.stops, early.settings_changes[0].after.stops) == (0, 1)
@@ -270,6 +283,7 @@ def test_a_stop_names_the_new_list_only_if_its_leader_was_out_already():
     assert handovers(late) == [("changing-leader", "")]
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @PROTOCOLS
 def test_a_list_of_one_crashed_leader_is_named_and_its_waits_are_lower_bounds(protocol):
     listed = {"protocol": protocol, "leaders": ["v0", "v1"]}

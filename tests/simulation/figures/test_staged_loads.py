@@ -130,7 +130,7 @@ def test_an_overload_during_a_fault_comes_first_and_keeps_its_limit():
     assert text.index(f"<{overload.from_us}>") < text.index(f"<{outage.from_us}>")
 
 
-@pytest.mark.usefixtures("without_trials")
+@pytest.mark.usefixtures("without_summary_runs")
 def test_the_results_of_one_block_have_no_outages_between_them():
     """Each large block outlasts the time-out, so validators give up as they send its replies."""
     stages = (("10s", 5), ("30s", 25), ("10s", 25), ("20s", 5), ("30s", 5))

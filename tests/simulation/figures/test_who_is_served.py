@@ -160,6 +160,7 @@ def test_recovery_of_an_unopened_day_counts_from_the_return_of_the_central_bank(
     assert overview_of(summary).story.recovery.after_fault_us < 10 * SECOND
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.parametrize("outage_at", ["10h", "14h"])
 def test_settlement_is_not_completed_if_an_absence_made_a_payment_fail_that_day(outage_at):
     faults = [crash("alder", "10h", "2h"), crash("city:north", outage_at, "5m")]
@@ -208,6 +209,7 @@ def test_a_cut_that_at_first_only_blocks_a_move_still_excuses_the_party_behind_i
     assert not failed_checks(chainsim.run(market, settings).summary)
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_skipped_turns_through_many_entry_nodes_are_no_silence_of_the_client():
     faults = [crash("city:north", "601m", "7m")]
     settings = {"faults": faults, "clients.via": "nearest", "consensus.status_interval": "1s"}

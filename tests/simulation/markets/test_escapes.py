@@ -11,7 +11,7 @@ from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.ranking import Ranking
 from tests.unit.cli.printed import brief_words, told
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
 
 MARKET = """
 schema = 6
@@ -115,7 +115,6 @@ def market(tmp_path):
     return write
 
 
-@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.parametrize("race", RACES)
 def test_what_overtakes_a_censored_order_has_escaped_it(market, race):
     tx, steps = RACES[race]

@@ -43,6 +43,7 @@ def last_wait_us(protocol, steps, payer, crashed, *settings):
     return finals[-1].latency_us
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("payer", ["north", "b"])
 @pytest.mark.parametrize("earlier", ["", '{ at = "1s", admit = "e" }, '])
 def test_an_idle_client_uses_the_new_timeout(protocol, payer, earlier):

@@ -12,7 +12,7 @@ from tests.simulation.membership.governed_market import MARKET
 from tests.simulation.steps.verb_market import codes, executed, outcomes
 from tests.stored.releases import STORED
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
 
 PROTOCOLS = ["pbft", "qbft"]
 NO_SEAT = (
@@ -34,7 +34,6 @@ def pay(at):
     return {"at": at, "pay": "1.00 USD", "from": "north", "to": "bank", "wait": False}
 
 
-@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_unreachable_candidate_gets_no_seat_and_halts_nothing(protocol):
     steps = [{"at": "5s", "admit": "east", "expect_code": "E_DEADLINE"}, pay("20s")]
@@ -113,7 +112,6 @@ def test_healthy_candidate_is_not_called_absent(tmp_path):
     assert "1 probe (a NOOP that a sale or a change of validators needs)" in overview
 
 
-@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.diagonal
 @pytest.mark.parametrize("wait", [True, False])
 @pytest.mark.parametrize("at", ["6s", "30s", "80s"])
@@ -149,7 +147,6 @@ def test_outage_before_the_first_block_costs_the_candidate_no_time():
     assert codes(run) == ["OK"]
 
 
-@pytest.mark.usefixtures("without_summary_runs")
 def test_candidate_that_cannot_keep_up_gets_no_seat():
     slow = {"kind": "link", "to": ["east"], "latency": "5s", "at": "1s", "for": "100s"}
     payments = [pay(f"{second}s") for second in range(6, 70, 2)]

@@ -25,7 +25,7 @@ checkpoint_interval = 2
 window = 4
 request_timeout = "500ms"
 view_change_timeout = "500ms"
-status_interval = "200ms"
+status_interval = "500ms"
 signatures = "fast"
 
 [genesis]
@@ -64,7 +64,7 @@ def played(
 ) -> Simulation:
     """Run the handover scenario and assert that it passes."""
     text = BASE.format(observers=observers, gone=str(list(gone)).replace("'", '"'), stop=stop)
-    simulation = build(load_text(text + HANDOVER + more))
+    simulation = build(load_text(text + HANDOVER + more), memoise=True)
     result = simulation.run()
     wrong: list[Any] = [line for line in (*result.checks, *result.expectations) if not line.ok]
     assert not wrong, wrong

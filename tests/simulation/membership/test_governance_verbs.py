@@ -196,6 +196,7 @@ def test_admission_is_open_if_the_run_ends_before_the_node_can_vote(at_once, rea
     assert outcomes(run) == [f"no result ({reason})"]
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.slow
 @pytest.mark.parametrize("wait", ["true", "false"])
 def test_change_of_seats_that_a_fault_overtakes_is_sent_again(wait):

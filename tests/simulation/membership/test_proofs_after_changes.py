@@ -110,6 +110,7 @@ def test_both_verifiers_accept_a_proof_only_with_the_signed_settings(story, tmp_
     assert (is_accepted, facts is not None) == (edit == {}, edit == {})
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_the_stored_findings_of_a_fork_keep_the_settings_of_its_epoch(tmp_path) -> None:
     text = """steps = [{ at = "1s", configure = { leaders = ["v3", "v2"] } }]
     faults = [

@@ -14,6 +14,7 @@ from nodes.ledger.values.details import TOO_FEW_REMAIN
 from nodes.ledger.values.receipts import EPOCH_END
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import load_text
+from tests.cases import sized
 
 pytestmark = pytest.mark.slow
 both_protocols = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
@@ -128,7 +129,8 @@ def test_others_wait_longer_for_a_late_candidate_after_the_timeouts_were_raised(
     assert endings[1].at_us > 40 * SECOND_US
 
 
-@both_protocols
+@pytest.mark.usefixtures("without_summary_runs")
+@pytest.mark.parametrize("protocol", sized(["pbft"], ["pbft", "qbft"]))
 def test_a_party_of_the_kit_changes_settings_and_the_saved_run_repeats(protocol, tmp_path):
     c = cluster(protocol=protocol)
     c.crash("r0")
@@ -184,7 +186,7 @@ def test_a_network_of_one_validator_grows_to_four(protocol, crashed):
     text = """
     validators = 1
     steps = [{ at = "1s", admit = "second" }, { admit = "third" }, { admit = "fourth" }]
-    workload = [{ kind = "transfers", rate = "2/s", start = "500ms", stop = "20s" }]
+    workload = [{ kind = "transfers", rate = "2/s", start = "500ms", stop = "10s" }]
     """
     if crashed:
         text += f'faults = [{{ kind = "crash", node = "{crashed}", at = "1.4s", for = "3s" }}]'

@@ -25,6 +25,14 @@ from tests.unit.dashboard.support import live, until
 END_US = sized(5_500_000, 19_000_000)
 """The faults begin at 5 s, and most end at 15 s."""
 QUICK = ["consensus.signatures=fast", "workload[0].arrivals=even"]
+LATE_LOAD = sized(["workload[0].start=4s"], [])
+KINDS = [kind for kind in FAULTS if kind not in VERB_OF]
+ALIKE = {
+    *("double-spend", "malformed", "wrong-signature", "partial-send", "flood"),  # as replay
+    *("skew", "jump"),  # as drift
+    *("lost-fsync", "slow-fsync"),  # as torn-write
+}
+"""The kinds that enter a running network in the same way as another kind."""
 
 
 def typed(*settings):
@@ -45,19 +53,31 @@ def without_faults(*settings):
     return scenario, digest_of(scenario)
 
 
-# Some faults of the disk have an effect only at a crash.
-@pytest.mark.slow
-@pytest.mark.parametrize("kind", [kind for kind in FAULTS if kind not in VERB_OF])
-def test_example_of_the_help_gives_the_same_run_everywhere(kind):
+def example_of(kind):
+    """The help's example of a fault: its text, and the settings that it needs."""
     _, line, *size = shlex.split(example(kind, OPTIONS))
-    settings = [*QUICK, *(["=".join(size)] if size else [])]
+    settings = [*QUICK, *LATE_LOAD, *(["=".join(size)] if size else [])]
     if "at=" not in line and kind != "stage":  # the interfaces differ in their default time
         line += " at=5s"
+    return line, settings
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
+def test_example_of_the_help_is_the_same_fault_as_a_table_a_text_and_an_option(kind):
+    line, settings = example_of(kind)
+    in_file = typed(*settings, f"faults=[{to_inline_toml(stated_fault_table(line))}]")
+    assert typed(*settings, f"--fault={line}").faults == in_file.faults
+    assert typed(*settings, f"faults=[{to_inline_toml(line)}]").faults == in_file.faults
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", sized([kind for kind in KINDS if kind not in ALIKE], KINDS))
+def test_example_of_the_help_gives_the_same_run_everywhere(kind):
+    line, settings = example_of(kind)
     table = stated_fault_table(line)
     base, base_digest = without_faults(*settings)
     in_file = typed(*settings, f"faults=[{to_inline_toml(table)}]")
-    assert typed(*settings, f"--fault={line}").faults == in_file.faults
-    assert typed(*settings, f"faults=[{to_inline_toml(line)}]").faults == in_file.faults
 
     prompt, kit = live(base), cluster(scenario=base)
     if kind not in ("stage", "late-start"):  # these two begin at time 0

@@ -9,8 +9,9 @@ import pytest
 
 import chainsim
 from chainsim.support.exit_codes import Refused
+from tests.cases import sized
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
 
 MARKET = """
 schema = 6
@@ -82,7 +83,7 @@ def ran(document):
     return run
 
 
-@pytest.mark.parametrize("length", [0, 56, 59, 64])
+@pytest.mark.parametrize("length", sized([59, 64], [0, 56, 59, 64]))
 def test_every_transaction_succeeds_whatever_the_length_of_the_names(length):
     rows = ran(market(length)).transactions.rows()
     results = Counter((row["type"], row["code"]) for row in rows)
