@@ -68,6 +68,11 @@ def _read_balances(sheets: list[Sheet], options: Reading) -> Content:
         return _build_content(*balances(sheets, options))
 
 
+def _read_prices(sheets: list[Sheet], options: Reading) -> Content:
+    fields, lines = price_fields(sheets, options)
+    return Content(fields, tuple(map(Place, lines)))
+
+
 def _read_log(sheets: list[Sheet], options: Reading) -> Content:
     rows, parsed = log(sheets, options)
     columns = {key: cell.column for key, cell in parsed.records[0].cells.items()}
@@ -181,7 +186,7 @@ KINDS: Final[dict[str, Callable[[list[Sheet], Reading], Content]]] = {
     "steps": _read_steps,
     "log": _read_log,
     "calendar": lambda sheets, options: holiday_content(holidays(sheets, options), options),
-    "prices": lambda sheets, options: Content(price_fields(sheets, options)),
+    "prices": _read_prices,
     "latency": lambda sheets, options: Content(matrix.latencies(sheets, options)),
 }
 

@@ -75,7 +75,7 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     """Read the rows below a header into a ``Table``. Raises ``FileError``.
 
     The steps are: drop titles and notes, infer how numbers and dates are written, drop totals,
-    apply ``where``, and check the rows that remain. The table may have ``size * MAX_ROWS`` records;
+    apply ``where``, and check the rows that remain. The table may keep ``size * MAX_ROWS`` records;
     kinds of file that are usually long, such as logs, pass a ``size`` above 1.
     """
     # ``places`` maps the index of each recognised column to (key, unit in the header), such as
@@ -94,8 +94,9 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
         )
     records, damaged = _parse_rows(header, rows, columns, options, remarks)
     # ``size`` can at most double the limit for a workbook.
-    if len(records) > (limit := MAX_ROWS * (size if sheet.separator else min(size, 2))):
-        raise too_large(limit, "rows")
+    limit = MAX_ROWS * (size if sheet.separator else min(size, 2))
+    if len(records) > limit and not options.where:
+        raise too_large(limit, "rows", remedy=Remedy.ROWS)
     names = header.names
     apply_nil_names(records, options)  # for amounts such as "N/A" that the user declares to be nil
     # Number and date formats should be inferred from the rows that ``where`` selects. But ``where``
@@ -135,6 +136,8 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     table = replace(table, records=tuple(records))
     # Apply ``where``. An unreliable amount or a possible total is an error only in a selected row.
     records = _filter_by_where(records, header, doubts.lines, options)
+    if len(records) > limit:
+        raise too_large(limit, "rows that `where` selects", remedy=Remedy.ROWS)
     selected_lines = {record.line for record in records}
     _refuse_doubtful(selected_lines, damaged, doubts, hidden, options)
     _refuse_uncalculated(records, places, header)

@@ -18,6 +18,7 @@ from typing import Final, Literal
 import msgspec
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.conventions.closed_days import Weekend
 from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.instruments.pricing import UNIT_E4, decimal_of
 from nodes.ledger.instruments.quotes import price_on, yield_on
@@ -32,6 +33,7 @@ from scenarios.verbs.names import Names
 from scenarios.verbs.spec import Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
 from scenarios.workload.base import Context, Submission, Workload
+from scenarios.workload.replayed_dates import WeekStart, published_weekend, replayed_date
 from scenarios.workload.verbs import planned_fixings, surroundings_of
 
 _SHORTEST_MONTH: Final = 28
@@ -64,19 +66,24 @@ class Prices(
     or that called Value, Close or Price."""
     as_: Literal["price", "yield", "per_usd", "inverse"] | None = None
     """The meaning of the values. A currency needs ``per_usd``, its units for a US dollar, or
-    ``inverse``, dollars for its unit. Left out: as the file says, or else ``price``."""
+    ``inverse``, dollars for its unit. If the file also has a column for USD, the values are divided
+    by it, which gives the cross rate. Left out: as the file says, or else ``price``."""
     unit: str | None = None
     """For a commodity, the home currency or USD, and in a file also a weight: ``"USD per gram"``.
     A file of debt may have ``"bp"``, ``"fraction"`` or ``"per 1000"``, and one of rates
     ``"per 100"``. Left out: as the file says, or else the series' own."""
     from_: datetime.date | None = None
-    """The file's date that is replayed on the run's first day; later dates keep their distance in
-    calendar days. Left out: the run's own dates."""
+    """The file's date that is replayed on the run's first day. Later dates keep their distance in
+    weeks and working days: the file's Monday to Friday (Sunday to Thursday if it has only those)
+    fill the run's working week. A holiday of the run skips its date. Left out: the run's own
+    dates."""
     relative: bool = False
     """With ``true``, only the changes apply, starting from the value that the scenario gives the
     series on the first day. Prices and rates change in proportion, and yields by points."""
     values: dict[str, Decimal] = msgspec.field(default_factory=dict)
     """In place of a file, the values by date, like ``{ 2027-01-04 = 99.5 }``."""
+    conflicts: dict[str, Decimal] = msgspec.field(default_factory=dict)
+    """The file's second values of dates, which can't be replayed. The loader fills it in."""
     origin: str | None = None
     """The file's name, for messages. The loader fills it in."""
 
@@ -91,15 +98,16 @@ class Prices(
         return (RuleSet.exact_rates if self._has_fine_rates else RuleSet.market_prices).since
 
     def fixings(self, context: Context) -> Iterator[Verb]:
-        if is_fully_converted(self) and not any(self._field_problems(context)):
+        if not is_fully_converted(self):
+            return iter(())
+        if not any(self._field_problems(context)):
             with suppress(VerbError):  # ``problems`` reports it.
-                yield from self._verbs(context)
+                return iter(list(self._verbs(context)))
+        return self._stand_in(context)
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         if problems := [*context.role_problems(CENTRAL_BANK), *self._field_problems(context)]:
             yield from problems
-            return
-        if not self.values:  # The file was refused.
             return
         try:
             list(self._verbs(context))
@@ -146,9 +154,23 @@ class Prices(
 
     def _source_date(self, context: Context, day: datetime.date) -> datetime.date:
         """The date in the values that is replayed on a day of the run."""
-        first = context.genesis.first_business_day
-        ordinal = day.toordinal() + ((self.from_ or first) - first).days
-        return datetime.date.fromordinal(min(max(1, ordinal), datetime.date.max.toordinal()))
+        if self.from_ is None:
+            return day
+        run = WeekStart(context.genesis.first_business_day, context.genesis.weekend)
+        return replayed_date(day, run, WeekStart(self.from_, self._weekend))
+
+    @cached_property
+    def _weekend(self) -> Weekend:
+        return published_weekend([day for day, _ in self._dated])
+
+    def _stand_in(self, context: Context) -> Iterator[Verb]:
+        """A ``fix`` in place of values that are refused, so that the steps that need a price or
+        a rate get no errors of their own."""
+        definition = context.definitions().get(self.series)
+        if definition and definition.series.metal:
+            yield Verb(at=definition.at_us + 1, fix=self.series, price=Decimal(1))
+        elif self.series in context.genesis.currencies and self.series != USD:
+            yield Verb(at=0, fix=self.series, per_usd=Decimal(1))
 
     def _field_problems(self, context: Context) -> Iterator[ScenarioError]:
         genesis, series = context.genesis, context.series(self.series)
@@ -162,8 +184,7 @@ class Prices(
                 "series", f"{USD} has no rate against itself; name the other currency"
             )
         if not self.values:
-            if self.origin is None:
-                yield ScenarioError("file", 'missing; name the data file, like file = "gold.csv"')
+            yield ScenarioError("file", 'missing; name the data file, like file = "gold.csv"')
             return
         is_commodity = bool(series and series.metal)
         kinds = ("per_usd", "inverse") if is_currency else ("price", "yield")[: 2 - is_commodity]
@@ -203,8 +224,6 @@ class Prices(
 
     def _verbs(self, context: Context) -> Iterator[Verb]:
         """Yield a ``fix`` for each day on which the value changes. Raises ``VerbError``."""
-        if not self.values:
-            return
         surroundings, series = surroundings_of(context), context.series(self.series)
         first = self._value_on(self.from_ or context.genesis.first_business_day)
         own, currency = None, self.unit
@@ -251,10 +270,15 @@ class Prices(
 
     def _value_on(self, day: datetime.date) -> Decimal:
         """The latest value up to a date, with a rate as units per dollar. Raises ``VerbError``."""
-        dated, value = self._dated[bisect_right(self._dated, day, key=lambda pair: pair[0]) - 1]
+        index = bisect_right(self._dated, day, key=lambda pair: pair[0]) - 1
+        dated, value = self._dated[index]
+        # The loader turns an index in the file into its line, and says how to skip that.
+        field = f"file[{index}]" if self.origin else "values"
+        if (second := self.conflicts.get(dated.isoformat())) is not None:
+            raise VerbError(field, f"{dated} has the value {second}, but {value} in an earlier row")
         if not value.is_finite() or (value <= 0 and self.as_ != "yield"):
-            problem = f"{self._name} has {value} on {dated}, but the ledger needs a value above 0"
-            raise VerbError("", f"{problem}; correct that row, or leave it out with `skip`")
+            problem = f"the series has {value} on {dated}, but the ledger needs a value above 0"
+            raise VerbError(field, problem)
         return 1 / value if self.as_ == "inverse" else value
 
     def _as_stored(self, value: Decimal, day: datetime.date) -> Decimal:

@@ -64,6 +64,10 @@ class Remedy(StrEnum):
         "keep only the rows and columns that are needed, or the first lines: "
         "head -n 20000 {file} > part.csv (save a workbook as CSV first)"
     )
+    ROWS = (
+        'select fewer rows with an option like where = {{ Country = "India" }}, or delete those '
+        "that aren't needed"
+    )
     EVENT = "correct the event, or delete it from BEGIN:VEVENT to END:VEVENT"
     OPTION = "correct or remove that option"
 
@@ -159,9 +163,12 @@ _JSON: Final = re.compile(r'[\s\[]*+\{\s*("[^"\n]*"\s*:|\})|\s*+\[[\s\[]*+(["\]]
 _JSON_END: Final = re.compile(r'[]}],?$|" ?:')
 
 
-def sheets(data: bytes, encoding: str | None = None, size: int = 1) -> list[Sheet]:
+def sheets(
+    data: bytes, encoding: str | None = None, size: int = 1, *, is_filtered: bool = False
+) -> list[Sheet]:
     """Parse a file into one candidate table per worksheet or separator. ``size`` multiplies the
-    limits on a text file's rows and cells. Raises ``FileError``."""
+    limits on a text file's rows and cells. If the rows will be filtered, only those that are kept
+    count, so the limits on bytes and cells alone apply here. Raises ``FileError``."""
     if data.startswith(WORKBOOK):
         return _read_workbook(data)
     text = normalise_line_ends(decoded(data, encoding).removesuffix(END_OF_FILE))
@@ -175,8 +182,12 @@ def sheets(data: bytes, encoding: str | None = None, size: int = 1) -> list[Shee
         formats = "CSV, TSV, workbooks (xlsx, xlsm, xlsb, xls, ods) and, for holidays, iCalendar"
         message = f"the file is {name}, but chainsim reads only {formats}; save it as one of those"
         raise FileError(message, remedy=Remedy.STATED)
-    if text.rstrip(",;\t\r\n ").count("\n") > (size + 1) * MAX_ROWS:
-        raise too_large(size * MAX_ROWS, "rows")
+    # A table that can be filtered has at least two cells in a row.
+    max_lines = size * MAX_CELLS // 2 if is_filtered else (size + 1) * MAX_ROWS
+    if text.rstrip(",;\t\r\n ").count("\n") > max_lines:
+        if is_filtered:
+            raise too_large(max_lines, "lines")
+        raise too_large(size * MAX_ROWS, "rows", remedy=Remedy.ROWS)
     return [Sheet("", tuple(_rows(text, mark, size)), mark) for mark in _separators(text)]
 
 
@@ -242,8 +253,6 @@ def _rows(text: str, separator: str, size: int) -> Iterator[SheetRow]:
             if count > size * MAX_CELLS:
                 raise too_large(size * MAX_CELLS, "cells", row.line)
             if _has_content(row) and not _SEPARATOR_LINE.fullmatch(separator.join(cells)):
-                if row.line > (size + 1) * MAX_ROWS:
-                    raise too_large(size * MAX_ROWS, "rows", row.line)
                 if len(cells) > MAX_COLUMNS:
                     raise too_large(MAX_COLUMNS, "columns", row.line, Remedy.COLUMNS)
                 yield row

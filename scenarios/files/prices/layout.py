@@ -17,6 +17,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from nodes.ledger.conventions.currencies import USD
 from scenarios.errors import did_you_mean, quoted
 from scenarios.files.decoding.sheets import Cell, FileError, Remedy, Sheet, SheetRow, same, words
 from scenarios.files.formats import normalise_sign, split_number
@@ -34,6 +35,7 @@ _SAMPLED_ROWS: Final = 100
 """The number of rows, spread over the table, that show which columns have numbers."""
 _LONGEST_UNIT: Final = 12
 _MAX_LISTED: Final = 60
+_DOLLAR_HEADERS: Final = (USD, "US dollar", "US dollar (USD)", "United States dollar")
 _DATE_HEADER: Final = re.compile(
     r".*\b(dates?|datum|fecha|data|tarih|tanggal|period|time|day|month|quarter|year)\b.*"
 )
@@ -49,7 +51,8 @@ class Layout(NamedTuple):
     """The place of a series in a file."""
 
     header: Header
-    """The table without its preamble and notes; its columns are ``date`` and ``value``."""
+    """The table without its preamble and notes; its columns are ``date`` and ``value``, and
+    ``dollar`` for rates against a third currency."""
     labels: list[str]
     """The labels of the column of values, beginning with its header."""
     titles: list[str]
@@ -87,7 +90,10 @@ def find_layout(sheets: list[Sheet], options: Reading) -> Layout:
     }
     chosen = _chosen_column(labels, numeric, title.line, options)
     table = replace(sheet, rows=(title, *rows))
-    header = Header(table, 0, {dated: ("date", ""), chosen: ("value", "")})
+    places = {dated: ("date", ""), chosen: ("value", "")}
+    if (dollar := _dollar_column(labels, numeric, chosen, options)) is not None:
+        places[dollar] = ("dollar", "")
+    header = Header(table, 0, places)
     return Layout(header, labels[chosen], [row.text for row in preamble[:top]])
 
 
@@ -259,6 +265,24 @@ def _chosen_column(
     question.options["column"] = labels[offered[0]][0]
     question.details.append(f"column is one of {join_capped(map(quoted, names), _MAX_LISTED)}")
     raise question
+
+
+def _dollar_column(
+    labels: dict[int, list[str]], numeric: list[int], chosen: int, options: Reading
+) -> int | None:
+    """The column of the US dollar's rates beside those of a currency, like "USD" beside "INR" or
+    "EUR/USD" beside "EUR/INR". It shows that all rates are against some other currency."""
+    currency, name = str(options.parent.get("series")), labels[chosen][0]
+    if currency not in options.directory.genesis.currencies:
+        return None
+    if any(same(name, dollar) for dollar in _DOLLAR_HEADERS):
+        return None
+    names = (name.upper().replace(currency, USD), *_DOLLAR_HEADERS)
+    for index in numeric:
+        header = labels[index][0]
+        if not same(header, name) and any(same(header, dollar) for dollar in names):
+            return index
+    return None
 
 
 def _named_column(

@@ -70,7 +70,7 @@ def _of_rate(currency: str, options: Reading) -> Meaning:
     if "as" not in options.parent:
         choices = (
             f'"per_usd" for {currency} per US dollar, or "inverse" for US dollars per {currency}; '
-            "a rate against any other currency can't be used"
+            "rates against another currency need a column USD beside them"
         )
         text = f"a rate may be quoted either way round; if it is {currency} per US dollar"
         raise _question(text, "as", "per_usd", choices)

@@ -37,6 +37,16 @@ def test_a_value_is_fixed_on_the_first_business_day_after_each_change():
     assert fixings(prices("GOLD")) == expected
 
 
+@pytest.mark.parametrize("start", [date(2020, 3, 2) + timedelta(days) for days in range(7)])
+def test_no_published_price_is_lost_to_the_runs_weekend(start):
+    days = [date(2020, 3, 2) + timedelta(days) for days in range(21)]
+    values = {str(day): day.day for day in days if day.weekday() < 5}
+    first = max(day for day in values if day <= str(start))
+    expected = [f"fix GOLD price {value}" for day, value in values.items() if day >= first]
+    planned = fixings(prices("GOLD", values, **{"from": start}))
+    assert [text for _, text in planned] == expected[: len(BUSINESS_DAYS)]
+
+
 def test_a_change_that_the_ledger_would_round_away_is_not_sent():
     values = {"2020-03-02": Decimal("99.515625"), "2020-03-03": Decimal("99.51561")}
     assert fixings(prices("BOND", values)) == [(0, "fix BOND price 99.5156")]
@@ -125,7 +135,7 @@ def equivalent_steps(series: str, field: str, values: dict[int, Decimal], unit: 
 def test_files_give_the_prices_and_balances_of_the_equivalent_steps(tmp_path, seed):
     draw = Stream(seed, "price series")
     currencies = ["EUR", "USD"] if seed % 2 else ["USD", "EUR"]
-    start = date(2020, 1, 1) + timedelta(draw.between(0, 400))
+    start = date(2020, 1, 6) + timedelta(weeks=draw.between(0, 60))
     quotes = [
         ("EUR", "per_usd", drawn_series(draw, 1, 3), ""),
         ("GOLD", "price", drawn_series(draw, 1500, 2500), " USD"),

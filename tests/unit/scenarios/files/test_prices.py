@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from scenarios.files import table
+from scenarios.files.decoding import sheets
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.workload.prices import Prices
@@ -36,14 +38,14 @@ YEARLY = {"2021-01-01": "1943.2", "2022-01-01": "1858.85"}
 
 def read(folder: Path, text: str, home: str = "USD", **fields) -> Prices:
     (folder / "series.csv").write_text(text, encoding="utf-8")
-    table = {"kind": "prices", "series": "GOLD", "file": "series.csv", "from": date(2021, 1, 1)}
-    table |= {key.rstrip("_"): value for key, value in fields.items()}
+    prices = {"kind": "prices", "series": "GOLD", "file": "series.csv", "from": date(2021, 1, 1)}
+    prices |= {key.rstrip("_"): value for key, value in fields.items()}
     currencies = ["USD", "EUR"] if home == "USD" else ["EUR", "USD"]
-    text = MARKET.format(prices=to_inline_toml(table), currencies=currencies)
+    text = MARKET.format(prices=to_inline_toml(prices), currencies=currencies)
     scenario = load_text(text, folder=folder)
-    prices = scenario.workload[1]
-    assert isinstance(prices, Prices)
-    return prices
+    workload = scenario.workload[1]
+    assert isinstance(workload, Prices)
+    return workload
 
 
 def asked(folder: Path, text: str, **fields) -> set[str]:
@@ -170,7 +172,6 @@ def test_values_are_converted_to_the_series_unit(tmp_path, header, cell, fields,
         ("Date,USD\n2021-01-01,25.5", {"series": "SILVER"}, {"unit"}),
         ("Date,Price\n01/01/2021,1943.2\n01/02/2021,1950.5", {}, {"dates"}),
         ("Date,Metal,Price\n2021-01-01,Gold,1943.2\n2021-01-01,Silver,25.5", {}, {"where"}),
-        ("Date,Price\n2021-01-01,1943.2\n2021-01-01,1950.5", {}, {"skip"}),
     ],
 )
 def test_an_ambiguous_file_gets_one_message_with_its_questions(tmp_path, text, fields, questions):
@@ -206,3 +207,53 @@ def test_prices_in_a_third_currency_apply_only_as_changes(tmp_path):
     with pytest.raises(ScenarioErrors, match="the prices are in GBP, but GOLD is priced in USD"):
         read(tmp_path, text)
     assert read(tmp_path, text, relative=True).values == {"2021-01-01": Decimal("1400.5")}
+
+
+@pytest.mark.parametrize(
+    ("header", "cells", "as_", "words"),
+    [
+        ("USD,EUR", "1.25,1.125", "per_usd", "0.9 EUR per USD"),
+        ("GBP/USD,GBP/EUR", "1.25,1.125", "per_usd", "0.9 EUR per USD"),
+        ("US Dollar,Euro", "80.0,88.0", "inverse", "1.1 USD per EUR"),
+        ("JPY,EUR", "110.5,0.9", "per_usd", "0.9 EUR per USD"),
+    ],
+)
+def test_rates_beside_the_dollars_are_crossed_and_worded(tmp_path, header, cells, as_, words):
+    (tmp_path / "r.csv").write_text(f"Date,{header}\n2027-03-01,{cells}\n2027-03-09,{cells}")
+    prices = {"kind": "prices", "series": "EUR", "file": "r.csv", "column": 3, "as": as_}
+    text, reports = MARKET.format(prices=to_inline_toml(prices), currencies=["USD", "EUR"]), []
+    scenario = load_text(text, folder=tmp_path, report=reports.append)
+    assert scenario.workload[1].values["2027-03-01"] == Decimal(words.split()[0])
+    assert f"read as {words} on 2027-03-01" in reports[0].notes
+
+
+@pytest.mark.parametrize("row", ["2021-01-04,-3.5", "2021-01-01,1950.5"])
+def test_a_bad_row_is_refused_with_its_line_only_if_it_is_replayed(tmp_path, row):
+    text = f"Date,Price\n2021-01-13,1858.85\n{row}\n2021-01-01,1943.2"
+    line = 3 if "-3.5" in row else 4
+    with pytest.raises(ScenarioErrors, match=rf"line {line}: .* add skip = \[{line}\]"):
+        read(tmp_path, text)
+    assert len(read(tmp_path, text, skip=[line]).values) == 2
+    assert read(tmp_path, text, from_=date(2021, 1, 13)).values["2021-01-13"] == Decimal("1858.85")
+
+
+def test_only_the_selected_rows_count_towards_the_limit(tmp_path, monkeypatch):
+    for module in (sheets, table):
+        monkeypatch.setattr(module, "MAX_ROWS", 2)
+    rows = [f"2021-01-0{day},Silver,25.5" for day in range(1, 8)]
+    text = "\n".join(["Date,Metal,Price", "2021-01-01,Gold,1943.2", *rows])
+    assert len(read(tmp_path, text, where={"Metal": "Gold"}).values) == 1
+    for fields in ({}, {"where": {"Metal": "Silver"}}):
+        with pytest.raises(ScenarioErrors, match=r"more than 2 rows.*like where"):
+            read(tmp_path, text, **fields)
+
+
+def test_a_refused_file_of_rates_causes_no_errors_where_they_are_needed(tmp_path):
+    rates = '{ kind = "prices", series = "EUR", file = "absent.csv", as = "per_usd" }'
+    gold = '{ kind = "prices", series = "GOLD", unit = "USD", values = { 2027-03-01 = 2000 } }'
+    text = MARKET.format(prices=f"{rates}, {gold}", currencies=["EUR", "USD"])
+    with pytest.raises(ScenarioErrors) as refusal:
+        load_text(text.replace(", per_usd = { EUR = 0.9 }", ""), folder=tmp_path)
+    (error,) = refusal.value.errors
+    assert error.path == "workload[1].file"
+    assert "no such file" in error.message
