@@ -383,7 +383,7 @@ def test_correct_override_passes_under_drawn_faults(monkeypatch, protocol, overr
         assert run_scenario(drawn(base, "random", model_of(base), seed)).found == ()
 
 
-@pytest.mark.parametrize("protocol", [PbftVariant, QbftVariant])
+@pytest.mark.parametrize("protocol", sized([PbftVariant], [PbftVariant, QbftVariant]))
 def test_state_proof_that_one_validator_withholds_is_only_advice(monkeypatch, protocol):
     """The others help a lagging validator. If they withhold it too, it stays behind."""
 
@@ -532,6 +532,7 @@ def test_time_outs_that_a_variant_restores_after_a_crash_still_extend_the_bound(
     assert categories(c) == set()
 
 
+@pytest.mark.diagonal
 @pytest.mark.parametrize("protocol", [PbftVariant, QbftVariant])
 @pytest.mark.parametrize(
     "fault", ["mangle type=reply from=r3 drop=true", "link from=r3 to=dealer-a loss=50%"]

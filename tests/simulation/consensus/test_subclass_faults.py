@@ -74,6 +74,7 @@ def base(protocol, *settings):
 def test_sweep_draws_the_same_faults_for_a_subclass(name, subclass):
     shipped, own, kinds = base(name), base(subclass), set()
     only_byzantine = {"outsider", "diverge"}
+    # The sample goes on until it has drawn both of these kinds.
     for seed in range(300):
         for_own = drawn(own, "random", model_of(own), seed)
         for_shipped = drawn(shipped, "random", model_of(shipped), seed)

@@ -8,6 +8,7 @@ import chainsim
 from chainsim.testing import cluster
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import brief_toml, load, load_text, resolved_toml
+from tests.cases import sized
 from tests.simulation.membership.governed_market import MARKET
 from tests.simulation.steps.verb_market import codes, executed, outcomes
 from tests.stored.releases import STORED
@@ -34,7 +35,7 @@ def pay(at):
     return {"at": at, "pay": "1.00 USD", "from": "north", "to": "bank", "wait": False}
 
 
-@pytest.mark.parametrize("protocol", PROTOCOLS)
+@pytest.mark.parametrize("protocol", sized(["pbft"], PROTOCOLS))
 def test_unreachable_candidate_gets_no_seat_and_halts_nothing(protocol):
     steps = [{"at": "5s", "admit": "east", "expect_code": "E_DEADLINE"}, pay("20s")]
     faults = [away("south", "crash"), away("east")]
@@ -44,7 +45,7 @@ def test_unreachable_candidate_gets_no_seat_and_halts_nothing(protocol):
     assert max(run.transactions["time_us"]) < 25_000_000
 
 
-@pytest.mark.parametrize("protocol", PROTOCOLS)
+@pytest.mark.parametrize("protocol", sized(["qbft"], PROTOCOLS))
 def test_unreachable_candidate_delays_no_ordered_payment_by_a_second(protocol):
     def times_us(steps):
         payments = [pay(f"{at}ms") | {"wait": True} for at in (5100, 7000, 9000)]

@@ -69,7 +69,7 @@ def test_new_exchange_is_licensed_and_its_vote_keeps_the_ledger_going(protocol):
 
 @pytest.mark.slow
 @pytest.mark.trio
-@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.parametrize("protocol", sized(["pbft"], ["pbft", "qbft"]))
 async def test_cheat_is_replaced_in_an_async_test(network, protocol):
     async with network(scenario=loaded(f'consensus.protocol = "{protocol}"')) as net:
         regulator, ministry = net.party("regulator"), net.party("ministry")
