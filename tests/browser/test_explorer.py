@@ -8,7 +8,7 @@ import pytest
 
 from chainsim.api.browsing import chain_of_run
 from chainsim.report.replay.observed import observe
-from tests.browser.visit import CHROMIUM, Visit, chromium
+from tests.browser.visit import CHROMIUM, Visit
 from tests.unit.report.conftest import recorded
 from tests.unit.report.explorer import MARKUP, with_refusal
 
@@ -31,16 +31,15 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def tab(folder: Path) -> Iterator[Any]:
+def tab(browser: Any, folder: Path) -> Iterator[Any]:
     from chainsim.report.pages.page import page
 
     path = folder / "report.html"
     path.write_text(page(observe(with_refusal(), folder)), encoding="utf-8")
-    with chromium() as browser:
-        visit = Visit(browser.new_context(offline=True).new_page(), path.as_uri())
-        yield visit.page
-        assert visit.errors == []
-        assert {url for url in visit.requests if not url.startswith("blob:")} == {path.as_uri()}
+    visit = Visit(browser.new_context(offline=True).new_page(), path.as_uri())
+    yield visit.page
+    assert visit.errors == []
+    assert {url for url in visit.requests if not url.startswith("blob:")} == {path.as_uri()}
 
 
 def expect_title(tab: Any, title: str) -> None:

@@ -8,12 +8,13 @@ import re
 import struct
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from chainsim.report.replay.observed import observe
 from scenarios.loader import load, load_text
-from tests.browser.visit import CHROMIUM, INSIDE, NAMED, Visit, chromium
+from tests.browser.visit import CHROMIUM, INSIDE, NAMED, Visit
 from tests.unit.report.conftest import HOLIDAY, recorded
 
 pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
@@ -40,15 +41,14 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def tab(folder: Path) -> Iterator[Visit]:
+def tab(browser: Any, folder: Path) -> Visit:
     """The report in a browser tab, loaded once for all tests."""
-    with chromium() as browser:
-        context = browser.new_context(viewport={"width": 1280, "height": 800}, offline=True)
-        found = Visit(context.new_page(), f"file://{folder}/report.html")
-        assert not found.page.locator("#verdict").is_visible()
-        found.page.click("#engineers summary")
-        assert "pass the filter" in found.page.locator("#shown").inner_text(), "before any reset"
-        yield found
+    context = browser.new_context(viewport={"width": 1280, "height": 800}, offline=True)
+    found = Visit(context.new_page(), f"file://{folder}/report.html")
+    assert not found.page.locator("#verdict").is_visible()
+    found.page.click("#engineers summary")
+    assert "pass the filter" in found.page.locator("#shown").inner_text(), "before any reset"
+    return found
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ import pytest
 import chainsim
 from chainsim.report.replay.observed import observe
 from tests.browser.labels import RECORDER, labels_and_flaws
-from tests.browser.visit import CHROMIUM, INSIDE, NAMED, REDRAW, Visit, chromium
+from tests.browser.visit import CHROMIUM, INSIDE, NAMED, REDRAW, Visit
 from tests.unit.chain.browse.market import day, market, transfer
 
 pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
@@ -47,12 +47,6 @@ def report(tmp_path_factory: pytest.TempPathFactory) -> Path:
     path = run.folder / "report.html"
     path.write_text(page(observe(run.scenario, run.folder)), encoding="utf-8")
     return path
-
-
-@pytest.fixture(scope="module")
-def browser() -> Iterator[Any]:
-    with chromium() as launched:
-        yield launched
 
 
 @pytest.fixture(scope="module")
