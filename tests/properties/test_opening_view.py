@@ -52,7 +52,7 @@ def test_frames_of_a_run_with_outages_keep_their_places_and_agree_with_the_hosts
     assert_frames(load_text(text, overrides=["workload[0].rate=2/s"]), moments_us)
 
 
-@pytest.mark.parametrize("seed", sized([1], range(60)))
+@pytest.mark.parametrize("seed", range(sized(2, 60)))
 def test_frames_of_an_explored_run_keep_their_places_and_agree_with_the_hosts(seed):
     scenario, stream = generate(seed), Stream(seed, "moments")
     starts_us = [fault.begins_us() or 0 for fault in scenario.faults] or [0]

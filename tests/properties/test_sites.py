@@ -17,7 +17,7 @@ from tests.properties.sites import site_market
 
 pytestmark = pytest.mark.slow
 
-SEEDS = (20_200, 3017, 2, 19, 90, 166, 235)
+SEEDS = (20_200, 3017, 2, 35, 19, 90, 166, 235)
 """Together these markets meet every relation. The first four are cheap to run again, for report,
 dashboard, row and stress test. Seed 20,200 once had an unknown cause, and in the last market a
 party must move."""
