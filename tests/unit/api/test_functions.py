@@ -23,6 +23,7 @@ from tests.unit.protocols.external.support import SCENARIO, command
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_every_kind_of_source_gives_the_digest_of_the_command_line(cli, small):
     done = cli("run", small, "--json", "--seed", "9", "--set", "network.loss=0.1")
     for source in (small, Path("small.toml"), SMALL, tomllib.loads(SMALL), chainsim.load(small)):

@@ -26,12 +26,14 @@ pytestmark = pytest.mark.slow
         "attack programme role:exchange --jobs 1",
     ],
 )
-def test_a_pipe_gets_what_a_terminal_shows(tmp_path: Path, small: str, command: str) -> None:
+def test_a_pipe_gets_what_a_terminal_shows(
+    chainsim: Chainsim, tmp_path: Path, small: str, command: str
+) -> None:
     session = Session(tmp_path)
     shown = session.run(f"chainsim {command} 2>/dev/null")
     shutil.rmtree(tmp_path / "runs", ignore_errors=True)  # so that the folder gets the same name
     assert session.run(f"chainsim {command} 2>/dev/null | cat") == shown
-    assert len(session.run(f"chainsim {command} --verbose 2>/dev/null | cat")) > len(shown)
+    assert len(chainsim(*command.split(), "--verbose").stdout.split()) > len(shown.split())
 
 
 def test_the_summary_is_short_unless_verbose(chainsim: Chainsim, small: str) -> None:

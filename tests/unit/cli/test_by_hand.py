@@ -132,6 +132,7 @@ def test_judgement_survives_in_the_run_folder(chainsim: Chainsim) -> None:
         ("sandbox --set 'steps[1].sell=500 oz GOLD'", 1),
     ],
 )
+@pytest.mark.usefixtures("without_summary_runs")
 def test_checks_and_own_expectations_decide(chainsim: Chainsim, options: str, code: int) -> None:
     assert chainsim("run", *shlex.split(options)).returncode == code
 

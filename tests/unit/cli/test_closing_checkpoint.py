@@ -7,6 +7,7 @@ import pytest
 import chainsim as api
 from chainsim.api.chains import verify_folder
 from chainsim.chain.database import open_database
+from tests.cases import sized
 
 pytestmark = pytest.mark.slow
 
@@ -17,8 +18,11 @@ NEW_VALIDATORS = '{ admit = "east" }, { expel = "v1" }, '
 
 @pytest.mark.parametrize(
     ("protocol", "steps"),
-    [("pbft", ""), ("pbft", NEW_VALIDATORS), ("qbft", NEW_VALIDATORS)],
-    ids=["pbft", "new-validators", "qbft"],
+    [
+        pytest.param("pbft", "", id="pbft"),
+        pytest.param("qbft", NEW_VALIDATORS, id="qbft"),
+        *sized([], [pytest.param("pbft", NEW_VALIDATORS, id="new-validators")]),
+    ],
 )
 def test_each_payment_of_a_small_market_has_a_proof(chainsim, protocol, steps):
     Path("market.toml").write_text(MARKET.replace(LAST_PAYMENT, steps + LAST_PAYMENT))

@@ -199,7 +199,7 @@ DVP_MARKETS = {
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("market", ["programme", *DVP_MARKETS])
+@pytest.mark.parametrize("market", [*DVP_MARKETS, *sized([], ["programme"])])
 def test_every_dvp_trade_of_the_sample_settles(market: str) -> None:
     is_shipped = market not in DVP_MARKETS
     scenario = load(market) if is_shipped else load_text(MARKET, overrides=DVP_MARKETS[market])

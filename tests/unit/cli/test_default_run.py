@@ -9,6 +9,7 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize("options", [(), ("--set", "network.loss=1%"), ("--seed", "3")])
+@pytest.mark.usefixtures("without_summary_runs")
 def test_run_without_a_scenario_uses_the_sandbox(chainsim, options):
     summary = json.loads(chainsim("run", *options, "--json").stdout)
     assert summary["scenario"] == "sandbox"

@@ -22,6 +22,7 @@ from consensus.declaring.external import command_of
 from consensus.declaring.lookup import is_external
 from scenarios.market.genesis import has_assets
 from scenarios.user_code.users_code import users_code
+from tests.cases import sized
 from tests.stored.releases import STORED
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.cli.kinds_of_run import COMMAND, KINDS
@@ -192,6 +193,13 @@ REASONS: dict[str, tuple[int, str, Callable[[api.Run], bool]]] = {
 
 HEADER, *ROWS = (line.split() for line in MATRIX.strip().splitlines())
 CELLS = {(row, kind): cell for row, *own in ROWS for kind, cell in zip(HEADER, own, strict=True)}
+SAMPLE = [
+    (row, kind)
+    for row, kind in CELLS
+    if row not in ("sweep()", "costs()", "designs()") or kind in ("ruled", "piped", "raised")
+]
+"""Three costly functions share their work with a command, which meets every kind of run. They
+differ from it only in how they permit code, warn and raise."""
 EVIDENCE = next((STORED / "6f8ddc4").glob("*/evidence/01-*.json"))
 """A proof from another run, which ``verify`` must reject."""
 
@@ -235,7 +243,7 @@ def call(row: str, folder: Path, command: str | None) -> tuple[int, str]:
         return 70, str(failure)
 
 
-@pytest.mark.parametrize(("row", "kind"), CELLS)
+@pytest.mark.parametrize(("row", "kind"), sized(SAMPLE, CELLS))
 @pytest.mark.usefixtures("without_trials")
 def test_a_command_or_function_works_on_a_run_or_refuses_for_a_true_reason(
     chainsim: Chainsim, folders: dict[str, Path], row: str, kind: str

@@ -8,6 +8,7 @@ import pytest
 
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import Played, run_recorded, run_timed
+from chainsim.runs.follow_ups.needs import NOTHING
 from scenarios.loader import load
 from tests.unit.cli.conftest import Chainsim
 
@@ -17,7 +18,8 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(scope="module")
 def forked(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The folder of a run in which colluding validators fork the chain."""
-    return Path(run_recorded(load("colluders-fork"), tmp_path_factory.mktemp("a"), "off").run_dir)
+    runs = tmp_path_factory.mktemp("a")
+    return Path(run_recorded(load("colluders-fork"), runs, "off", needs=NOTHING).run_dir)
 
 
 def test_forensics_names_the_culprits_of_a_fork_with_valid_proofs(

@@ -15,6 +15,7 @@ import pytest
 
 import chainsim as api
 from chainsim.explore.sweep.pools import WithoutMain, Workers
+from chainsim.report.drawing import figure_files
 from chainsim.runs.paired_runs.child_processes import Forks
 from chainsim.runs.users_code.users_errors import error_origin
 from chainsim.studies.planning.measuring import measure
@@ -209,7 +210,9 @@ FOLDER_READERS = (
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_readers_import_a_runs_code_only_if_the_user_names_it(chainsim, kind) -> None:
+def test_readers_import_a_runs_code_only_if_the_user_names_it(chainsim, monkeypatch, kind) -> None:
+    # Rendering the finished figures is slow, and knows nothing of the run.
+    monkeypatch.setattr(figure_files, "write_pdf", lambda _figures, path: path.touch())
     write(kind, "pass", "open('imported', 'w').close()")
     chainsim("run", "own.toml")
     marker = Path("imported")

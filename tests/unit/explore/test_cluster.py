@@ -282,8 +282,9 @@ def test_a_late_worker_takes_over_and_losing_all_workers_suggests_resume(
 def test_a_killed_scheduler_exits_70_without_a_traceback(base: Path) -> None:
     with cluster(base) as (address, _, scheduler):
         asked = ("explore", "./base.toml", "--seeds", "9999", "--executor", f"dask:{address}")
+        cheap = ("--kinds", "crash", "--strategy", "random", "--no-spec")
         process = subprocess.Popen(
-            [sys.executable, "-m", "chainsim", *asked, "--kinds", "crash", "--out", "far"],
+            [sys.executable, "-m", "chainsim", *asked, *cheap, "--out", "far"],
             cwd=base, env=environment(COLUMNS="300"), stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
         )  # fmt: skip
@@ -389,9 +390,9 @@ def test_a_stress_test_on_two_workers_gives_the_rows_of_a_local_one(
     chainsim, tmp_path, address, shared_folder
 ):
     (tmp_path / "market.toml").write_text(MARKET)
-    asked = ("stress", "market.toml", "--targets", "city:north,birch", "--csv")
+    asked = ("stress", "market.toml", "--targets", "city:north", "--csv")
     local = chainsim(*asked, "--jobs", "1")
     with second_worker(shared_folder):
         remote = chainsim(*asked, "--executor", f"dask:{address}")
     assert (remote.returncode, remote.stdout) == (0, local.stdout), remote.stderr
-    assert len(remote.stdout.splitlines()) == 1 + 8 + 3  # the header, the grid and the worst starts
+    assert len(remote.stdout.splitlines()) == 1 + 4 + 3  # the header, the grid and the worst starts

@@ -22,11 +22,11 @@ Addition = Callable[[Draw, Scenario], Scenario]
 BYZANTINE_ADDITIONS = (combinations.with_two_alterations, combinations.with_one_type_sent)
 
 
-def extended(add: Addition, *settings: str, seeds: int = 40) -> Iterator[Scenario]:
+def extended(add: Addition, *settings: str, seeds: int = 40, first: int = 0) -> Iterator[Scenario]:
     """The scenarios in which ``add`` has added faults to ``explore-base``."""
     base = load("explore-base", settings)
     cast, model = cast_of(base), model_of(base)
-    for seed in range(seeds):
+    for seed in range(first, first + seeds):
         scenario = add(Draw(Stream(seed, "test"), cast, model), base)
         if scenario is not base:
             yield scenario
@@ -71,15 +71,15 @@ def test_a_model_without_the_behaviour_gets_no_byzantine_combination(add, settin
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("name", "number", "check"),
+    ("name", "number", "check", "known_seed"),
     [
-        ("two-alterations", 801, "validity"),
-        ("one-type-sent", 802, "liveness"),
-        ("needed-laggard", 803, "liveness"),
+        ("two-alterations", 801, "validity", 0),
+        ("one-type-sent", 802, "liveness", 33),
+        ("needed-laggard", 803, "liveness", 158),
     ],
 )
-def test_each_combination_alone_exposes_its_mutant(name, number, check):
-    for scenario in extended(ADDITIONS[name], seeds=400):
+def test_each_combination_alone_exposes_its_mutant(name, number, check, known_seed):
+    for scenario in extended(ADDITIONS[name], seeds=400, first=known_seed):
         with planted(Planted("tests.mutants.combined", number)):
             violations = run_scenario(scenario).found
         if check in (violation.check for violation in violations):

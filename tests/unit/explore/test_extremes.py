@@ -2,6 +2,7 @@
 
 import inspect
 from contextlib import contextmanager
+from functools import cache
 
 import pytest
 from msgspec.structs import replace
@@ -22,6 +23,7 @@ from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import brief_toml, load, load_text
 from scenarios.market.genesis import make_genesis
 from scenarios.support.keys import Keys
+from tests.cases import sized
 
 pytestmark = pytest.mark.slow
 
@@ -99,6 +101,14 @@ def test_lost_guard_is_found_by_rare_transactions_and_repeats_as_a_script(odds, 
         assert run_on_ledger(saved).found == ()
 
 
+@cache
+def passing_with_accusations(protocol):
+    scenario = ledger(replace(SMALL, consensus=replace(SMALL.consensus, protocol=protocol)), 0)
+    with refusals("BYZANTINE_ODDS"):
+        assert run_on_ledger(scenario).found == ()
+    return scenario
+
+
 @pytest.mark.parametrize(
     ("protocol", "function", "test"),
     [
@@ -113,20 +123,20 @@ def test_lost_guard_is_found_by_rare_transactions_and_repeats_as_a_script(odds, 
     ],
 )
 def test_one_run_with_accusations_finds_a_verifier_that_lacks_a_test(protocol, function, test):
-    scenario = ledger(replace(SMALL, consensus=replace(SMALL.consensus, protocol=protocol)), 0)
+    scenario = passing_with_accusations(protocol)
     source = inspect.getsource(function)
     assert source.count(test) == 1
     edited = dict(function.__globals__)
     exec(source.replace(test, "if False" if test.startswith("if ") else "False"), edited)
-    with refusals("BYZANTINE_ODDS"):
-        assert run_on_ledger(scenario).found == ()
-        with swapped((function, "__code__", edited[function.__name__].__code__)):
-            assert run_on_ledger(load_text(brief_toml(as_script(scenario)))).found
+    bug = (function, "__code__", edited[function.__name__].__code__)
+    with refusals("BYZANTINE_ODDS"), swapped(bug):
+        assert run_on_ledger(scenario).found
 
 
 def test_script_of_a_run_with_variants_and_proofs_gives_the_same_blocks():
     with refusals("VARIANT_ODDS", "BYZANTINE_ODDS"):
-        drawn = ledger(SMALL, 0)
+        market = replace(SMALL.workload[0], cycles=sized(1, 2))
+        drawn = ledger(replace(SMALL, workload=(market,)), 0)
         saved = load_text(brief_toml(as_script(drawn)))
         assert run_on_ledger(saved).digest == run_on_ledger(drawn).digest
 

@@ -5,6 +5,7 @@ import pytest
 from chainsim.checks.suite import SPECIFICATION
 from chainsim.explore.mutants import Planted, load, planted
 from chainsim.explore.sweep.outcome import BROKEN, Outcome, run_scenario
+from chainsim.explore.sweep.strategies import STRATEGIES
 from scenarios.loader import load_text
 from tests.mutants import MUTANTS, by_hand, further
 from tests.unit.explore.support import a_job, run_seed
@@ -22,9 +23,10 @@ def test_further_mutant_numbers_do_not_collide_with_the_main_table() -> None:
 
 def test_every_further_mutant_applies_and_reverts_cleanly(clean: Outcome) -> None:
     job = a_job()
+    scenario = STRATEGIES[job.strategy].draw(job.base, job.model, 1)
     for number in further.MUTANTS:
         with planted(Planted(MODULE, number)):
-            found = run_seed(job.base, job.strategy, job.model, 1).found
+            found = run_scenario(scenario).found
         assert BROKEN not in {each.check for each in found}, f"{number} no longer fits the code"
     assert run_seed(job.base, job.strategy, job.model, 1) == clean
 

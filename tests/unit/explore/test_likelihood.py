@@ -42,7 +42,7 @@ LATE_TRAFFIC = Transfers(rate=20 * 3600, start=20_000_000, stop=25_000_000)
 def failing() -> Scenario:
     """A scenario that forks with too small a quorum, and not at its first block."""
     with planted(FORK):
-        for seed in (41, *range(60)):  # the first is known to fork early, which saves the search
+        for seed in (43, *range(60)):  # the first is known to fork early, which saves the search
             scenario = STRATEGIES["random"].draw(quick_base(), FaultModel(), seed)
             outcome = run_scenario(scenario)
             if outcome.found and outcome.found[0].check == "agreement":

@@ -171,7 +171,7 @@ def test_a_replay_reports_an_edit_of_what_show_reads_in_the_summary(run, folder,
 
 def test_a_replay_reports_a_hidden_fork_whichever_release_the_summary_names(tmp_path):
     forked = chainsim.run(
-        "amnesia-beyond-f", settings={"consensus.signatures": "fast"}, out=tmp_path
+        "besu-restart-forks", settings={"consensus.signatures": "fast"}, out=tmp_path
     )
     assert replay(forked.scenario, forked.folder, compares_results=True).equal
     for field, value in (("fork", None), ("version", "0.12.0")):

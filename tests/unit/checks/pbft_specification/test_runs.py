@@ -52,11 +52,10 @@ def test_runs_without_mutants_conform_to_the_specification(strategy: str) -> Non
 @pytest.mark.parametrize(
     "name",
     [
-        *sized([], ["quick"]),
+        *sized([], ["quick", "late-joiner"]),
         "add-and-remove-validator",
         "key-rotation",
         "amnesia-beyond-f",
-        "late-joiner",
     ],
 )
 def test_shipped_scenarios_conform_to_the_specification(name: str) -> None:

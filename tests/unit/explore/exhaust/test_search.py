@@ -28,6 +28,9 @@ from scenarios.loader import load_text
 from scenarios.schema import Scenario
 from tests.cases import sized
 
+FIRST_STATES = sized(1024, 4096)
+"""The states that a search explores before it first reads the clock."""
+
 
 def scenario(*byzantine: str, n: int = 4, more: str = "") -> Scenario:
     text = 'name = "small"\nseed = 1\nduration = "10s"\n'
@@ -136,15 +139,17 @@ def test_search_of_the_first_qbft_round_finds_the_small_quorum_mutant() -> None:
 
 
 @pytest.mark.slow
-def test_qbft_search_with_one_timeout_reaches_round_1() -> None:
+def test_qbft_search_with_one_timeout_reaches_round_1(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("chainsim.explore.exhaust.search.LOOK_EVERY", FIRST_STATES)
     done = of_qbft(views=2, timeouts=1)
-    assert done.run(limit_s=0).found is None  # the clock is first read after 4096 states
+    assert done.run(limit_s=0).found is None
     assert "round-change" in {label[0] for label in done.actors.mail.labels}
     assert {local.view for local in done.actors.locals} == {0, 1}
 
 
 @pytest.mark.slow
-def test_pbft_search_with_one_timeout_enters_view_1() -> None:
+def test_pbft_search_with_one_timeout_enters_view_1(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("chainsim.explore.exhaust.search.LOOK_EVERY", FIRST_STATES)
     done, _ = search(views=2, timeouts=1)
     coverage = done.run(limit_s=0)
     assert coverage.found is None
