@@ -13,7 +13,7 @@ from tests.stored.releases import STORED
 from tests.stored.runs import ESCAPED, LICENSOR, OWN_CHECK, RUNS, SPENT_TWICE, flat, summary_of
 from tests.unit.cli.conftest import Chainsim
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
 
 SAMPLES = STORED / "c971011"
 ATTACK = json.loads((SAMPLES / "attack.json").read_bytes())

@@ -30,6 +30,8 @@ from tests.stored.runs import (
 from tests.unit.chain.edits import execute
 from tests.unit.cli.conftest import Chainsim
 
+pytestmark = pytest.mark.usefixtures("shared_signature_verdicts")
+
 SOURCES = {
     "54e9525": VERBS,
     "696ca9d": GOVERNED,

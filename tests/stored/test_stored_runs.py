@@ -63,6 +63,7 @@ from tests.stored.runs import (
     LATE,
     LATER_BESU,
     LATER_OVERSEAS,
+    LED,
     LICENSOR,
     LIMITED,
     LOADED,
@@ -87,6 +88,7 @@ from tests.stored.runs import (
     SET_ASIDE,
     SMALL_QUORUM,
     SPENT_TWICE,
+    STAGED,
     STANDBY,
     TENDERMINT,
     TRADING,
@@ -117,13 +119,16 @@ FORKED = (
     SMALL_QUORUM,
 )
 
-LONG = (COUPON, OVERSEAS, LATER_OVERSEAS, RETAIL, FRIDAY)
+LONG = (COUPON, OVERSEAS, LATER_OVERSEAS, RETAIL, FRIDAY, STAGED)
 RUN_ELSEWHERE = (
     *(DIVERGED, BOTH_SITES, OWN_CHECK, SMALL_QUORUM, VERBS, OUTSIDER, GOVERNED, TRADING),
     *(MOVED, UNSEATED, RETIRED, ADVISED, HELD, LIMITED, OVERTAKEN, COUPONS),
+    *(ESCAPED, SPENT_TWICE, LICENSOR, LED, SET_ASIDE, WITHOUT_SCHEMA),
 )
 """Other files of this folder run these scenarios, and compare more than an exit code."""
-ONLY_REPLAYED = sized((*LONG, *RUN_ELSEWHERE), ())
+ALIKE = (FORK, LATER_BESU, INVESTIGATED_BESU, LOADED)
+"""Other stored runs have a fork of the same kind, or a load test."""
+ONLY_REPLAYED = sized((*LONG, *RUN_ELSEWHERE, *ALIKE), ())
 UNFORKED = [name for name in RUNS if name not in (*FORKED, *EXTERNALS, RAFT)]
 """The runs in which forensics finds no fork. Raft declares no forensics."""
 REPORTED = (FORK, REAL, RETAIL, EXTERNAL, RAFT, ABSENCE, CREDIT, MIXED, OWN_CHECK, VERBS, REPO)

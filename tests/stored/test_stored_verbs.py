@@ -1,6 +1,7 @@
 """Scenario files of schemas 5 and 6 that a release ran or saved keep their results."""
 
 import shutil
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -36,6 +37,11 @@ SAMPLES = STORED / "54e9525"
 LATER_SAMPLES = STORED / "696ca9d"
 
 
+@cache
+def run_today(file: Path) -> api.Run:
+    return api.run(file)
+
+
 def holdings(run: api.Run) -> dict[tuple[str, str, str], int]:
     """The minor units by account, asset and partition at the end of a run, without zeros."""
     return {
@@ -62,9 +68,9 @@ def test_released_verbs_end_with_their_recorded_balances(tmp_path: Path, file: s
     ids=["governed", "governed-resolved", "trading-resolved"],
 )
 def test_released_governance_and_trades_end_with_their_recorded_balances(
-    tmp_path: Path, file: str, name: str
+    file: str, name: str
 ) -> None:
-    repeated = api.run(LATER_SAMPLES / file, out=tmp_path)
+    repeated = run_today(LATER_SAMPLES / file)
     # Only a run folder's copy keeps the rules that it ran with.
     version = 9 if file.endswith("/scenario.toml") else LATEST_RULES
     assert (repeated.exit_code, repeated.summary.rules_version) == (0, version)
@@ -72,7 +78,7 @@ def test_released_governance_and_trades_end_with_their_recorded_balances(
 
 
 def test_released_governance_admits_one_validator_and_then_expels_another() -> None:
-    for run in (api.open_run(RUNS[GOVERNED]), api.run(RUNS[GOVERNED] / "scenario.toml")):
+    for run in (api.open_run(RUNS[GOVERNED]), run_today(RUNS[GOVERNED] / "scenario.toml")):
         changes = [
             (change.joined, change.left) for change in run.summary.highlights.reconfigurations
         ]
@@ -114,9 +120,9 @@ def test_a_released_outsider_is_still_rejected_for_the_recorded_reasons() -> Non
     ids=["moved", "moved-resolved", "unseated", "unseated-resolved", "retired"],
 )
 def test_released_moves_admissions_and_travel_data_end_with_their_recorded_balances(
-    tmp_path: Path, file: str, name: str, exit_code: int
+    file: str, name: str, exit_code: int
 ) -> None:
-    repeated = api.run(STORED / "a97a702" / file, out=tmp_path)
+    repeated = run_today(STORED / "a97a702" / file)
     assert repeated.exit_code == exit_code
     assert holdings(repeated) == holdings(api.open_run(RUNS[name]))
 
@@ -131,7 +137,7 @@ def test_a_released_trace_keeps_the_access_of_a_candidate_and_the_leftovers_of_a
 
 
 def test_a_released_move_leaves_a_frozen_customer_at_the_revoked_custodian() -> None:
-    for run in (api.open_run(RUNS[MOVED]), api.run(RUNS[MOVED] / "scenario.toml")):
+    for run in (api.open_run(RUNS[MOVED]), run_today(RUNS[MOVED] / "scenario.toml")):
         (old,) = run.summary.highlights.custody
         (new,) = run.summary.highlights.taken_over
         assert (old.custodian, old.customers, old.is_stranded) == ("exchange-a", 1, True)

@@ -7,7 +7,7 @@ from chainsim.chain.database import open_database
 from tests.stored import runs
 from tests.unit.chain.edits import execute
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_signature_verdicts")]
 
 COMPLETE = (
     runs.VERBS,
