@@ -111,7 +111,7 @@ STATES = {
 }
 
 
-@pytest.mark.parametrize("seed", range(1, sized(3, 6)))
+@pytest.mark.parametrize("seed", range(1, sized(2, 6)))
 def test_obligations_of_random_markets_agree_with_the_ledgers_state(seed: int) -> None:
     simulation = build(load("explore-money", seed=seed))
     result = simulation.run()

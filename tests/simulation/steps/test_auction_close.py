@@ -7,6 +7,7 @@ from chainsim.results.history.receipts import receipts_of
 from chainsim.runs.build import build
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import load
+from tests.cases import sized
 from tests.properties import sales
 from tests.properties.sales import CLOSE_MS, auction, censor
 from tests.simulation.markets.market_day import broken, down, executed, outage, run, script, step
@@ -189,6 +190,6 @@ def test_scripted_auction_of_sealed_bids_settles_without_an_absent_dealer():
     assert int(dict(settled[-1].data)["settled"]) > 0
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(sized(2, 3)))
 def test_no_sale_fails_for_a_stale_decision_under_random_faults(seed):
     assert not list(sales.problems(*sales.play(seed)))

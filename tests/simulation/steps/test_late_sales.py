@@ -15,6 +15,7 @@ import chainsim
 from chainsim.testing import CheckFailed, cluster
 from scenarios.verbs import price_day
 from scenarios.verbs.surroundings import Surroundings
+from tests.cases import sized
 
 pytestmark = pytest.mark.slow
 
@@ -168,7 +169,7 @@ DVP = {"series": "BOND", "between": ["seller", "buyer"], "deadline": "24h", "uni
 
 @pytest.mark.parametrize("load", [{"kind": "trades"}, {"kind": "dvp"} | DVP])
 def test_late_random_trades_leave_the_same_cash_as_prompt_ones(load):
-    period = {"rate": "6/h", "start": WEDNESDAY, "stop": june(9, 16)}
+    period = {"rate": sized("2/h", "6/h"), "start": WEDNESDAY, "stop": june(9, 16)}
     prompt = chainsim.run(market(load=load | period))
     late = chainsim.run(market(load=load | period, down="buyer"))
     assert cash(late) == cash(prompt) != after_gain(0)

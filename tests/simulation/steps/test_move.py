@@ -13,6 +13,7 @@ from scenarios.plan.order import _MoveAccounts, places
 from scenarios.plan.submissions import submissions
 from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.verbs.kinds.move import RECENT_ACCOUNTS
+from tests.cases import sized
 from tests.simulation.steps.moving_market import (
     BY_ORDER,
     MARKET,
@@ -71,7 +72,7 @@ def test_a_refused_customer_holds_back_no_other_and_a_repetition_fetches_the_res
 
 @pytest.mark.slow
 @pytest.mark.parametrize("wait", [{}, {"wait": False}])
-@pytest.mark.parametrize("early_ms", [-3000, -1, 1, 60, 120, 180, 240, 300])
+@pytest.mark.parametrize("early_ms", [-1, 1, 60, 180, *sized([], [-3000, 120, 240, 300])])
 def test_an_order_never_takes_anything_out_of_a_frozen_account(early_ms, wait):
     freeze = {"at": f"{10_000 + early_ms}ms", "freeze": "joe/cash"}
     run = ran(freeze | wait, BY_ORDER | wait | {"expect_code": "any"}, duration="20s")
@@ -288,7 +289,7 @@ def test_a_move_in_a_later_workload_decides_the_names_of_earlier_ones():
 
 @pytest.mark.slow
 def test_random_trades_follow_a_move():
-    trades = {"kind": "trades", "rate": "2/s", "stop": "40s"}
+    trades = {"kind": "trades", "rate": "2/s", "stop": sized("25s", "40s")}
     document = market({"at": "15s", "move": "old", "to": "new"}, workload=[trades])
     for party in document["genesis"]["parties"][3:]:
         party["balance"] = ["9m USD", "9m USD BOND"] if party.get("balance") else []

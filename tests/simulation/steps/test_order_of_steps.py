@@ -6,6 +6,7 @@ from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.measurement import Measurement
 from chainsim.runs.build import build
 from chainsim.simulation.dispatch.steps import Queue
+from tests.cases import sized
 from tests.simulation.markets.market_day import (
     HOUR,
     broken,
@@ -91,7 +92,7 @@ def test_client_on_a_very_slow_link_does_not_hold_up_the_market():
     assert executed(result, "TRANSFER") == [("c", "OK"), ("a", "OK")]
 
 
-@pytest.mark.parametrize("effect", ['latency = "10m"', "loss = 0.8"])
+@pytest.mark.parametrize("effect", ["loss = 0.8", *sized([], ['latency = "10m"'])])
 def test_city_selector_gives_the_same_run_as_its_nodes(effect):
     steps = script(pay("9h", "a", "c"), pay("541m", "c", "b"))
     cities = [

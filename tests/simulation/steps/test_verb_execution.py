@@ -26,7 +26,7 @@ from tests.simulation.steps.verb_market import (
     started,
 )
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
 
 # Old version: up to rules version 8, an issue of debt goes through an auction or an offer that
 # settles later. Up to version 12, a day has one price.
@@ -238,7 +238,7 @@ def test_refused_sale_is_cancelled_and_counts_as_failed_for_its_reason():
 @pytest.mark.parametrize("order", ["FREEZE", "PARTY_BAR"])
 def test_sale_whose_seller_is_stopped_halfway_reserves_nothing(order):
     reached = set()
-    for delay_ms in range(30, 260, 25):
+    for delay_ms in range(30, 260, sized(50, 25)):
         net = started()
         south, north = net.party("south"), net.party("north")
         assert net.party("ministry").issue("5 oz GOLD", to="south").ok

@@ -82,7 +82,7 @@ def firms(licence="LICENSED", **more):
     return market | {"genesis": genesis, "workload": [{"kind": "days"}]} | more
 
 
-@PROTOCOLS
+@pytest.mark.parametrize("protocol", sized(["qbft"], ["pbft", "qbft"]))
 def test_the_printed_list_of_leaders_leaves_one_member_no_goal(protocol, tmp_path):
     settings = SMALL | {"consensus.protocol": protocol}
     before = chainsim.attack("explore-twins", "v3", settings, out=tmp_path)

@@ -72,6 +72,7 @@ def test_search_finds_the_calculated_capacity_and_it_holds_ten_times_as_long(
         ),
     ],
 )
+@pytest.mark.usefixtures("short_trials")
 def test_overloaded_run_names_its_bottleneck(protocol, settings, expected) -> None:
     row = measure(network((*settings, f"consensus.protocol={protocol}", f"{RATE}=45/s")), ())
     resource, work, named = expected

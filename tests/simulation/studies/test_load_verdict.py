@@ -45,11 +45,15 @@ def verdict_of(*arguments):
 @pytest.mark.parametrize(("rate", "keeps_up", "served"), [(8, True, 8), (12, False, 10)])
 @pytest.mark.usefixtures("without_trials")
 def test_load_that_is_too_short_gets_its_verdict_from_a_longer_one(rate, keeps_up, served):
-    load = verdict_of(rate, 3, *BLOCKS_OF_TEN)
+    run = load_test(rate, 3, *BLOCKS_OF_TEN)
+    load, outcome = run.summary.load.steady[0], run.summary.outcome
     assert (load.keeps_up, load.length_us, load.results) == (keeps_up, 3 * SECOND, 3 * rate)
     assert load.probed_us > load.length_us
     assert load.served_per_hour / 3600 == pytest.approx(served, rel=0.05)
     assert keeps_up or load.bottleneck.settings[0] == "consensus.block_max_txs"
+    # Falling behind is a concern, but no failure.
+    assert (run.exit_code, outcome.concerns) == (0, () if keeps_up else ("behind",))
+    assert outcome.tone == ("good" if keeps_up else "warning")
 
 
 @pytest.mark.usefixtures("without_trials")
@@ -159,19 +163,10 @@ def test_load_whose_client_returns_only_after_it_has_not_kept_up():
     assert (load.keeps_up, load.open) == (None, 0)
 
 
-@pytest.mark.parametrize(("rate", "concerns"), [(8, ()), (25, ("behind",))])
-@pytest.mark.usefixtures("without_trials")
-def test_load_test_that_falls_behind_has_a_concern_but_does_not_fail(rate, concerns):
-    run = load_test(rate, 3, *BLOCKS_OF_TEN)
-    outcome = run.summary.outcome
-    assert (run.exit_code, outcome.concerns) == (0, concerns)
-    assert outcome.tone == ("warning" if concerns else "good")
-
-
 @pytest.mark.parametrize(
     ("seconds", "limit", "keeps_up", "exit_code"),
     [
-        (12, "p99 < 60s", False, 1),
+        *sized([], [(12, "p99 < 60s", False, 1)]),
         (12, "finality_p99 < 60s", False, 0),
         (1, "p99 < 60s", False, 1),
     ],

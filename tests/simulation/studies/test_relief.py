@@ -9,9 +9,14 @@ from chainsim.api.varying import cells
 from chainsim.report.wording.network.steady_load import load_limit_of
 from chainsim.results.values.steady_load import WINDOW_SETTING
 from chainsim.studies.planning.measuring import measure
+from tests.cases import sized
 from tests.options import api_load
 
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.filterwarnings("ignore"),
+    pytest.mark.usefixtures("short_trials"),
+]
 
 NETWORK = """
 schema = 6
@@ -46,7 +51,9 @@ def load_of(rate, *settings):
         ),
         (15, ('validators[0].cpu.sign="100ms"',), "validators[0].cpu.sign=50ms"),
         (15, (*BESU, "consensus.limits.pool_per_client=1"), "consensus.limits.pool_per_client=2"),
-        (9, (*BESU, "consensus.limits.pool_total=3"), "consensus.limits.pool_total=6"),
+        *sized(
+            [], [(9, (*BESU, "consensus.limits.pool_total=3"), "consensus.limits.pool_total=6")]
+        ),
         (9, SHORT_BUILD, "consensus.qbft.max_build_percent=10"),
     ],
 )
@@ -72,7 +79,7 @@ def test_trial_without_a_gain_names_no_limit(monkeypatch):
 
 
 def test_load_too_large_for_a_trial_gives_candidates_and_an_option_that_tests_them(monkeypatch):
-    monkeypatch.setattr("chainsim.runs.follow_ups.loads.relief.MAX_REQUESTS", 300)
+    monkeypatch.setattr("chainsim.runs.follow_ups.loads.relief.MAX_REQUESTS", 100)
     load = load_of(9, *BLOCKS_OF_FIVE)
     assert (load.bottleneck.is_tested, load_limit_of(load).name) == (False, "")
     assert load.bottleneck.settings[0] == "consensus.block_max_txs"

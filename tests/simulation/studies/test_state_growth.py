@@ -3,6 +3,7 @@
 import pytest
 
 import chainsim
+from tests.cases import sized
 
 pytestmark = pytest.mark.slow
 
@@ -42,7 +43,7 @@ def growth(length_s, *steps):
     return round((costs.state_entries_after_a_year - costs.state_entries) * length_s / YEAR_S)
 
 
-@pytest.mark.parametrize("length_s", [20, 60])
+@pytest.mark.parametrize("length_s", sized([20], [20, 60]))
 def test_set_up_first_holdings_and_a_last_halt_are_not_repeated(length_s):
     payments = at(range(4, length_s - 3), PAYMENT)
     first_holding = at([length_s - 3], PAYMENT | {"to": "west"})
