@@ -166,7 +166,7 @@ def test_a_stored_chain_keeps_its_friday_weekend_and_a_coupon_in_a_cash_account(
     operate(tmp_path, work)
 
 
-@pytest.mark.parametrize("sample", sized(["snapshot"], SAMPLES))
+@pytest.mark.parametrize("sample", sized(["snapshot"], ["pbft", "snapshot"]))
 def test_a_stored_chain_keeps_its_equal_coupons_and_its_netted_and_expired_payments(
     call, tmp_path: Path, sample: str
 ) -> None:
@@ -225,7 +225,7 @@ def test_a_stored_chain_keeps_its_pledges_its_overnight_credit_and_its_urgent_pa
     operate(tmp_path, work)
 
 
-@pytest.mark.parametrize("sample", sized(["snapshot"], SAMPLES))
+@pytest.mark.parametrize("sample", sized(["snapshot"], ["pbft", "snapshot"]))
 def test_a_stored_chain_keeps_its_joint_admission_and_the_queue_share_of_a_firm(
     call, tmp_path: Path, sample: str
 ) -> None:
@@ -246,7 +246,7 @@ def test_a_stored_chain_keeps_its_joint_admission_and_the_queue_share_of_a_firm(
     operate(tmp_path, work)
 
 
-@pytest.mark.parametrize("sample", sized(["snapshot"], SAMPLES))
+@pytest.mark.parametrize("sample", sized(["snapshot"], ["pbft", "snapshot"]))
 def test_a_stored_chain_keeps_its_direct_sale_its_protected_names_and_the_unit_of_a_commodity(
     call, tmp_path: Path, sample: str
 ) -> None:

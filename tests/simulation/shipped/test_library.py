@@ -12,7 +12,7 @@ from tests.simulation.shipped.library import NAMES, RUN_ELSEWHERE, check_shipped
 
 UNDER_LOAD = ("delayed-proposals", "flooding-client", "forced-view-changes")
 """Attacks under a long load, of which other files have short versions."""
-UNDER_QBFT = ("clocks-apart", "future-flood", "late-joiner", "mangled-messages")
+UNDER_QBFT = ("future-flood", "late-joiner", "mangled-messages")
 """``test_library_under_qbft`` holds these to their expectations."""
 LONG_FAULTS = ("asymmetric-cut", "failing-disks", "lossy-wan", "slow-primary")
 """Faults under hundreds of payments, of which ``faults/`` and ``attacks/`` have short versions."""

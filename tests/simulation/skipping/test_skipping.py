@@ -218,9 +218,7 @@ def test_a_light_observer_stops_at_the_same_poll_when_its_trust_expires() -> Non
     assert stops(True) == stops(False) != []
 
 
-@pytest.mark.parametrize(
-    ("case", "validators"), [("crash", 4), ("pause", 16), *sized([], [("crash", 16)])]
-)
+@pytest.mark.parametrize(("case", "validators"), [("crash", 4), ("crash", 16), ("pause", 16)])
 def test_the_digest_depends_on_neither_the_trace_level_nor_pauses(
     case, validators, tmp_path
 ) -> None:
