@@ -1,14 +1,14 @@
 """Lays out account statements as tables, for the terminal, notebooks and the report.
 
 A statement is the history of one asset in one account. Its table has a row for each deal that
-changed the balance. A second table lists the amounts that trades, orders and contracts reserve.
-A column whose name begins with ">" is right-aligned.
+changed the balance. Further tables list the amounts that trades, orders and contracts reserve, and
+the unpaid debts of contracts. A column whose name begins with ">" is right-aligned.
 """
 
 import json
 from collections.abc import Sequence
 
-from chainsim.chain.browse.layout import Section, TableRow
+from chainsim.chain.browse.layout import Cell, Link, Section, TableRow
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.statement_values import Statement
 from chainsim.chain.browse.wording import Dates, cut, link, money, party, restricted_parts_text
@@ -25,6 +25,8 @@ def statement_sections(
     sections = [Section("", rows)] if rows else []
     for statement in statements:
         sections += _statement(statement, source, limit), _reservations(statement, source, limit)
+        if statement.debts:
+            sections.append(_debts(statement, source, limit))
     if any(line.price is not None for statement in statements for line in statement.deals):
         sections.append(Section("", [("The prices of bonds include accrued interest.",)]))
     return sections
@@ -39,6 +41,22 @@ def _reservations(statement: Statement, source: Source, limit: int | None) -> Se
             purpose += f" with {party(source, reservation.counterparty)}"
         rows.append((money(source, reservation.amount), purpose))
     return Section(f"Reserved in {statement.account}", rows, (">amount", "for"), omitted)
+
+
+def _debts(statement: Statement, source: Source, limit: int | None) -> Section:
+    shown, omitted = cut(statement.debts, limit)
+    rows = []
+    for debt in shown:
+        due = debt.due_date if debt.due_us is None else source.moment_text(debt.due_us)
+        verb = "owes" if debt.outcome == "open" else "owed"
+        text = f"{debt.debtor} {verb} it to {debt.creditor} by {due}, as debt {debt.number}"
+        outcome: Cell = debt.outcome
+        if debt.transaction and debt.ended_us is not None:
+            outcome = Link(debt.outcome.replace("-", " "), debt.transaction)
+            text += f"; {debt.transaction} ended it at {source.moment_text(debt.ended_us)}"
+        rows.append((link(debt.contract, "contract"), money(source, debt.amount), outcome, text))
+    title = f"Unpaid debts of or to {statement.account}"
+    return Section(title, rows, ("contract", ">amount", "state", ""), omitted)
 
 
 def _statement(statement: Statement, source: Source, limit: int | None) -> Section:

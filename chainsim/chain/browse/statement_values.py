@@ -90,6 +90,32 @@ class Reservation(msgspec.Struct, frozen=True):
     amount: Amount
 
 
+class ContractDebt(msgspec.Struct, frozen=True, kw_only=True):
+    """A debt that a contract has recorded. ``amount`` is the part that is still unpaid. It is due
+    at the block time ``due_us``, or else by the end of the business day ``due_date``."""
+
+    number: int
+    debtor: str
+    creditor: str
+    amount: Amount
+    due_us: int | None
+    due_date: datetime.date | None
+
+
+DebtOutcome = Literal["open", "written-off", "forgiven"]
+
+
+class StatementDebt(ContractDebt, frozen=True, kw_only=True):
+    """A debt that is still open, or that its contract has ended without payment."""
+
+    contract: str
+    outcome: DebtOutcome = "open"
+    ended_us: int | None = None
+    """The time of the block that ended it."""
+    transaction: str | None = None
+    """The name of the transaction that ended it."""
+
+
 class Statement(msgspec.Struct, frozen=True):
     """The history of one asset in one account."""
 
@@ -111,3 +137,6 @@ class Statement(msgspec.Struct, frozen=True):
     """The amounts that unsettled trades, orders and contracts have reserved."""
     custodian: str | None = None
     """The firm that keeps the account. It and ``reservations`` need the ledger's state."""
+    debts: tuple[StatementDebt, ...] = ()
+    """The unpaid debts of contracts that the account owes or is owed. Their ``outcome`` is
+    ``written-off``, ``forgiven`` or, if the state is known, ``open``."""

@@ -15,7 +15,12 @@ from typing import TYPE_CHECKING, Final
 
 from chainsim.chain import lookup
 from chainsim.chain.browse.entries import Entries, id_of
-from chainsim.chain.browse.statement_values import Reservation, Statement, StatementLine
+from chainsim.chain.browse.statement_values import (
+    Reservation,
+    Statement,
+    StatementDebt,
+    StatementLine,
+)
 from chainsim.chain.browse.values import Holding
 from chainsim.chain.lookup import ReceiptRow
 from chainsim.support.text.prose import first_few
@@ -82,6 +87,15 @@ class Statements:
             reserved[account, asset].append(Reservation("contract", contract, None, amount))
         return reserved
 
+    @cached_property
+    def _debts(self) -> dict[str, list[StatementDebt]]:
+        """The unpaid debts of contracts, by the accounts of both their sides."""
+        if not self._source.genesis.contracts:
+            return {}
+        from chainsim.chain.browse.statement_debts import debts_by_account
+
+        return debts_by_account(self._source)
+
     def of(
         self, account: str, openings: Counter[str], stored: list[Holding]
     ) -> Iterator[tuple[Statement, int]]:
@@ -99,9 +113,12 @@ class Statements:
         deals = defaultdict(list)
         for deal in self._deal_book.lines({account: openings}):
             deals[deal.change.asset].append(deal)
+        debts = defaultdict(list)
+        for debt in self._debts.get(account, ()):
+            debts[debt.amount.asset].append(debt)
         state = self._source.state
         record = state.get(kinds.ACCOUNT, account) if state else None
-        for asset in sorted({*openings, *closing, *deals, *(key[0] for key in changes)}):
+        for asset in sorted({*openings, *closing, *deals, *debts, *(key[0] for key in changes)}):
             opening = balance = openings[asset]
             lines = []
             for index, receipt in enumerate(receipts):
@@ -126,6 +143,7 @@ class Statements:
                 deals=tuple(deals[asset]),
                 reservations=tuple(self._reservations[account, asset]) if state else None,
                 custodian=record.custodian if record and record.custodian else None,
+                debts=tuple(debts[asset]),
             )
             yield statement, ends[asset]
 

@@ -17,7 +17,7 @@ from typing import Any, Final, Literal
 import msgspec
 
 from chainsim.chain.browse.layout import Screen, notebook_html, text_lines
-from chainsim.chain.browse.statement_values import Amount, Statement
+from chainsim.chain.browse.statement_values import Amount, ContractDebt, Statement
 from chainsim.chain.browse.token_values import TokenValue
 from chainsim.results.values.reserves import Backing
 from chainsim.support.text.hints import HasNoTruthValue
@@ -349,18 +349,6 @@ class ContractHold(msgspec.Struct, frozen=True):
     number: int
     account: str
     amount: Amount
-
-
-class ContractDebt(msgspec.Struct, frozen=True, kw_only=True):
-    """A debt that a contract has recorded. ``amount`` is the part that is still unpaid. It is due
-    at the block time ``due_us``, or else by the end of the business day ``due_date``."""
-
-    number: int
-    debtor: str
-    creditor: str
-    amount: Amount
-    due_us: int | None
-    due_date: datetime.date | None
 
 
 class MethodCalls(msgspec.Struct, frozen=True):

@@ -1,0 +1,56 @@
+"""Reads the debts that contracts have stated, for the statements of their debtors and creditors.
+
+The ledger's state has the open debts. A debt that was written off or forgiven changes no balance,
+and leaves only a note in a receipt. A paid debt is one of a statement's deals.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterator
+from typing import Final
+
+from msgspec.structs import asdict, replace
+
+from chainsim.chain import lookup
+from chainsim.chain.browse.contract_contents import debt_of
+from chainsim.chain.browse.entries import id_of
+from chainsim.chain.browse.source import Source
+from chainsim.chain.browse.statement_values import DebtOutcome, StatementDebt
+from nodes.ledger.store import kinds
+from nodes.ledger.values.contract_records import DEBT, DebtChange, Owed, notes_in
+
+_OUTCOMES: Final[dict[str, DebtOutcome]] = {"defaulted": "written-off", "cancelled": "forgiven"}
+
+
+def debts_by_account(source: Source) -> dict[str, list[StatementDebt]]:
+    """The unpaid debts of which each account is the debtor or the creditor. Those that were written
+    off come first, so that a table which is cut still shows them, and the open ones next."""
+    debts = [*_open_debts(source), *_ended_debts(source)]
+    ranks = {"written-off": 0, "open": 1, "forgiven": 2}
+    debts.sort(key=lambda pair: (ranks[pair[1].outcome], pair[1].number))
+    by_account = defaultdict(list)
+    for owed, debt in debts:
+        for account in {owed.debtor, owed.creditor}:
+            by_account[account].append(debt)
+    return by_account
+
+
+def _open_debts(source: Source) -> Iterator[tuple[Owed, StatementDebt]]:
+    if source.state:
+        for (_, number), owed in source.state.entries(kinds.OWED).items():
+            yield owed, _as_open(int(number), owed, source)
+
+
+def _ended_debts(source: Source) -> Iterator[tuple[Owed, StatementDebt]]:
+    # Not only a call can end a debt, but also a hook in another transaction.
+    for receipt in lookup.receipts_mentioning(source.database, DEBT):
+        for change in notes_in(receipt.data.items(), DEBT, DebtChange):
+            if outcome := _OUTCOMES.get(change.kind):
+                debt = _as_open(change.number, change.owed, source)
+                ended = replace(
+                    debt, outcome=outcome, ended_us=receipt.time_us, transaction=id_of(receipt)
+                )
+                yield change.owed, ended
+
+
+def _as_open(number: int, owed: Owed, source: Source) -> StatementDebt:
+    return StatementDebt(**asdict(debt_of(number, owed, source.subjects)), contract=owed.contract)

@@ -1,0 +1,77 @@
+"""Builds the exported tables that a chain doesn't store: those of its programme and contracts.
+
+The *programme* is the list of all issued tokens. The tables come from the same values as the
+screens of ``chainsim show``, and are never cut.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from chainsim.chain.browse.gains import Gain
+from chainsim.chain.browse.programme_history import history_in
+from chainsim.chain.browse.source import Source
+from chainsim.chain.export.tables import DerivedTable, distinct_name
+from chainsim.chain.token_days import HISTORY_TABLE, TokenDay
+
+MAX_NAME_LENGTH: Final = 60
+"""The length of a table's name, with which even a name of four-byte letters fits a file system."""
+HOLD_COLUMNS: Final = ("contract", "hold", "account", "asset", "amount")
+DEBT_COLUMNS: Final = (
+    "contract",
+    "debt",
+    "debtor",
+    "creditor",
+    "asset",
+    "amount",
+    "due_us",
+    "due_date",
+)
+
+
+def derived_tables(source: Source) -> list[DerivedTable]:
+    """The tables of an open chain. All need its state, and the programme's need every block."""
+    return [*_programme_tables(source), *_contract_tables(source)]
+
+
+def _programme_tables(source: Source) -> Iterator[DerivedTable]:
+    history = history_in(source)
+    if history is None:
+        return
+    if days := history.rows():
+        yield DerivedTable(HISTORY_TABLE, TokenDay._fields, days)
+    if gains := history.gains():
+        yield DerivedTable("programme_gains", Gain.__struct_fields__, _gain_rows(gains))
+
+
+def _gain_rows(gains: Sequence[Gain]) -> list[tuple[object, ...]]:
+    rows = []
+    for gain in gains:
+        amounts = gain.opening, gain.flows, gain.gain, gain.closing
+        rows.append((gain.series, gain.country, *(amount.minor for amount in amounts)))
+    return rows
+
+
+def _contract_tables(source: Source) -> Iterator[DerivedTable]:
+    if not (source.state and source.genesis.contracts):
+        return
+    # A run without contracts must not pay for these imports.
+    from chainsim.chain.browse.contracts import stored_contents
+    from chainsim.chain.export.contract_rows import flat_table
+
+    index = stored_contents(source.state, source.subjects)
+    holds: list[tuple[object, ...]] = []
+    debts: list[tuple[object, ...]] = []
+    taken: set[str] = set()
+    for id_ in index.ids:
+        contents = index.of(id_)
+        # The dot keeps these names apart from those of all other tables.
+        for name, rows in contents.tables.items():
+            table_name = distinct_name(f"{id_}.{name}", taken, MAX_NAME_LENGTH)
+            yield DerivedTable(table_name, *flat_table(rows))
+        for hold in contents.holds:
+            holds.append((id_, hold.number, hold.account, hold.amount.asset, hold.amount.minor))
+        for debt in contents.debts:
+            terms = debt.amount.asset, debt.amount.minor, debt.due_us, debt.due_date
+            debts.append((id_, debt.number, debt.debtor, debt.creditor, *terms))
+    yield DerivedTable("contract_holds", HOLD_COLUMNS, holds)
+    yield DerivedTable("contract_debts", DEBT_COLUMNS, debts)
