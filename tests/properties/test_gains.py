@@ -82,6 +82,10 @@ def test_the_gains_equal_a_recount_of_the_exported_postings(seed, tmp_path):
     expected, flow_counts = recounted_gains(tmp_path / "csv", genesis)
     programme, closing = run.chain.programme(), Counter()
     assert len(programme.gains) > 5
+    exported = read(tmp_path / "csv" / "programme_gains.csv")
+    assert [(row["series"], row["country"], int(row["gain"])) for row in exported] == [
+        (row.series, row.country or "", row.gain.minor) for row in programme.gains
+    ]
     for row in programme.gains:
         cents = {name: getattr(row, name).minor for name in ("opening", "flows", "gain", "closing")}
         recounted = expected.pop((row.series, row.country or "ZZ"))

@@ -27,6 +27,15 @@ def test_a_contract_is_shown_as_recorded_without_its_code(chainsim):
     assert chainsim("show", str(RUNS[REPO]), "repo").returncode == 0
 
 
+def test_a_contract_is_exported_and_a_debt_is_in_statements_without_the_code(chainsim, tmp_path):
+    assert not chainsim(
+        "export", str(RUNS[REPO]), "--format", "csv", "-o", str(tmp_path)
+    ).returncode
+    assert "bank-a,bank-b," in (tmp_path / "repo.defaulted.csv").read_text()
+    statements = api.open_run(RUNS[REPO]).chain.account("bank-b").statements
+    assert [debt.outcome for each in statements for debt in each.debts] == ["written-off"]
+
+
 @pytest.mark.usefixtures("own_code")
 def test_a_chain_with_the_same_code_executes_as_recorded(chainsim):
     run = api.open_run(RUNS[DEPOSIT], trusted_code=USERS_CODE)

@@ -1,7 +1,8 @@
 """Flattens a contract's table into the columns of a CSV file or a worksheet.
 
 A row is stored as JSON. Each field gets a column, and a nested field a name such as
-``loan.amount``. A list stays JSON.
+``loan.amount``. A ``NamedTuple`` is stored without its fields' names, so those are numbered. Any
+other list stays JSON.
 """
 
 import re
@@ -28,7 +29,7 @@ def flat_table(rows: Sequence[ContractRow]) -> tuple[tuple[str, ...], list[tuple
         parts = (key[place] if place < len(key) else None for key in keys)
         columns[f"key {place + 1}" if place else "key"] = list(map(_cell, parts))
 
-    records = [dict(_fields(row.value, "")) for row in rows]
+    records = [dict(_fields(value, "")) for value in _with_numbered_fields(rows)]
     names = _field_names(records)
     if len(names) > MAX_COLUMNS:
         records, names = [{"": row.value} for row in rows], [""]
@@ -38,6 +39,15 @@ def flat_table(rows: Sequence[ContractRow]) -> tuple[tuple[str, ...], list[tuple
             heading = f"value.{heading}"
         columns[heading] = _column([record.get(name) for record in records])
     return tuple(columns), list(zip(*columns.values(), strict=True))
+
+
+def _with_numbered_fields(rows: Sequence[ContractRow]) -> list[object]:
+    """The values of the rows. If all are lists of one length, they are tuples, and become dicts."""
+    values = [row.value for row in rows]
+    if all(isinstance(value, list) and len(value) == len(values[0]) for value in values):
+        names = [f"value {place + 1}" for place in range(len(values[0]))]
+        return [dict(zip(names, value, strict=True)) if value else value for value in values]
+    return values
 
 
 def _fields(value: object, path: str) -> Iterator[tuple[str, object]]:

@@ -1,15 +1,15 @@
 """Exports the tables of a run's ``chain.sqlite`` as CSV files, for programs and statistics."""
 
 import csv
+import re
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from chainsim.chain.database import Database, open_database
 from chainsim.chain.freezes import balances_with_freezes
 from chainsim.chain.schema import RUN_TABLES, Row
-from chainsim.chain.token_days import HISTORY_TABLE, TokenDay
 from chainsim.support.output_files import replace_atomically
 from chainsim.support.text.foreign import sanitise_cell
 
@@ -31,22 +31,50 @@ TABLES: Final = (
 )
 
 
+class DerivedTable(NamedTuple):
+    """A table that is exported, but not stored. Its ``name`` is valid for a file."""
+
+    name: str
+    header: tuple[str, ...]
+    rows: Sequence[Row]
+
+
+def distinct_name(wanted: str, taken: set[str], max_length: int) -> str:
+    """Makes a name that is valid for a file and a worksheet, and adds it to ``taken``. Both may
+    ignore case. A name that is too long loses its middle."""
+    name = re.sub(r"[^\w. -]", "_", wanted)
+    fitted, number = _shortened(name, max_length), 1
+    while fitted.casefold() in taken:
+        number += 1
+        suffix = f"~{number}"
+        fitted = _shortened(name, max_length - len(suffix)) + suffix
+    taken.add(fitted.casefold())
+    return fitted
+
+
+def _shortened(name: str, max_length: int) -> str:
+    half = (max_length - 1) // 2
+    return name if len(name) <= max_length else f"{name[:half]}~{name[-half:]}"
+
+
 def tables(
-    database: Database, history: Sequence[TokenDay] = ()
+    database: Database, derived: Sequence[DerivedTable] = ()
 ) -> Iterator[tuple[str, tuple[str, ...], Iterator[Row]]]:
-    """The name, header and rows of each table that a chain is exported as. The programme's
-    ``history`` isn't stored, and comes last."""
+    """The name, header and rows of each table that a chain is exported as. The ``derived`` ones
+    come last."""
     for name in TABLES:
         header = database.columns(name)
         if name == "balances":
             yield name, (*header, "freeze", "country"), balances_with_freezes(database)
         elif header or name not in ("obligations", *RUN_TABLES):  # not every run has those
             yield name, header, database.rows(name)
-    if history:
-        yield HISTORY_TABLE, TokenDay._fields, iter(history)
+    for table in derived:
+        yield table.name, table.header, iter(table.rows)
 
 
-def write_tables(chain: Path | None, folder: Path, history: Sequence[TokenDay] = ()) -> list[Path]:
+def write_tables(
+    chain: Path | None, folder: Path, derived: Sequence[DerivedTable] = ()
+) -> list[Path]:
     """Writes one CSV file per table, with a header. Raises ``Unreadable`` and ``OSError``.
 
     Excel needs a byte-order mark to read UTF-8, but some programs treat it as part of the first
@@ -55,17 +83,19 @@ def write_tables(chain: Path | None, folder: Path, history: Sequence[TokenDay] =
     written = []
     with open_database(chain) as database, ExitStack() as drafts:
         ascii_tables = {
-            name for name, _, rows in tables(database, history) if all(map(_is_ascii, rows))
+            name
+            for name, header, rows in tables(database, derived)
+            if _is_ascii(header) and all(map(_is_ascii, rows))
         }
         folder.mkdir(parents=True, exist_ok=True)
-        for name, header, rows in tables(database, history):
+        for name, header, rows in tables(database, derived):
             path = folder / f"{name}.csv"
             encoding = "utf-8" if name in ascii_tables else "utf-8-sig"
             # Each file is written as a draft, and all replace their targets only at the end.
             draft = drafts.enter_context(replace_atomically(path))
             with draft.open("w", encoding=encoding, newline="") as file:
                 writer = csv.writer(file)
-                writer.writerow(header)
+                writer.writerow(map(sanitise_cell, header))
                 writer.writerows(map(sanitise_cell, row) for row in rows)
             written.append(path)
     return written

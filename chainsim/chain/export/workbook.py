@@ -20,19 +20,22 @@ from typing import IO, Final, NamedTuple
 
 from chainsim.chain.database import Database, open_database
 from chainsim.chain.export.sheet_rows import write_rows
-from chainsim.chain.export.tables import tables
-from chainsim.chain.token_days import TokenDay
+from chainsim.chain.export.tables import DerivedTable, distinct_name, tables
 from chainsim.support.output_files import replace_atomically
 from chainsim.support.output_kinds import OutputKind
 
 MAX_ROWS: Final = 1 << 20
 """Rows per sheet, including the header. Longer tables continue on another sheet."""
+MAX_NAME_LENGTH: Final = 31
+"""Characters in the name of a sheet."""
 
 UNITS: Final = (
     ("money", "minor units of its currency or token: 1465 is 14.65 EUR, or 1,465 JPY"),
     ("bonds and bills", "minor units of their face value: 100000 is 1,000.00 EUR"),
     ("commodities", "thousandths of their unit: 1500 is 1.5 fine ounces, or 1.5 tonnes"),
     ("columns that end in _us", "microseconds: 2000000 is 2 seconds"),
+    ("programme_gains", "US cents"),
+    ("a contract's own tables", "as the contract stores them: money has 14.65 for 14.65 EUR"),
 )
 """The rows of the last sheet. The tables keep the columns and values that CSV has."""
 
@@ -62,12 +65,14 @@ def _is_unedited_export(path: Path) -> bool:
 KIND: Final = OutputKind("exported workbook", _is_unedited_export)
 
 
-def write_workbook(source: Path | None, path: Path, history: Sequence[TokenDay] = ()) -> list[Path]:
+def write_workbook(
+    source: Path | None, path: Path, derived: Sequence[DerivedTable] = ()
+) -> list[Path]:
     """Export a chain's tables as one Excel workbook. Raises ``Unreadable`` and ``OSError``."""
     with open_database(source) as database, ExitStack() as files:
         path.parent.mkdir(parents=True, exist_ok=True)
         sheets = []
-        for name, header, rows in _sheet_tables(database, history):
+        for name, header, rows in _sheet_tables(database, derived):
             file = files.enter_context(TemporaryFile())
             sheets.append(_Sheet(name, file, write_rows(file, header, rows)))
         with replace_atomically(path) as draft:
@@ -76,12 +81,14 @@ def write_workbook(source: Path | None, path: Path, history: Sequence[TokenDay] 
 
 
 def _sheet_tables(
-    database: Database, history: Sequence[TokenDay]
+    database: Database, derived: Sequence[DerivedTable]
 ) -> Iterator[tuple[str, tuple[str, ...], Iterable[tuple[object, ...]]]]:
     """The name, header and rows of each sheet."""
-    for table, header, rows in tables(database, history):
+    taken: set[str] = set()
+    for table, header, rows in tables(database, derived):
         for part, page in enumerate(_pages(rows), 1):
-            yield (table if part == 1 else f"{table} {part}"), header, page
+            name = table if part == 1 else f"{table} {part}"
+            yield distinct_name(name, taken, MAX_NAME_LENGTH), header, page
     yield "units", ("values", "unit"), UNITS
 
 

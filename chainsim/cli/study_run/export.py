@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
@@ -28,7 +28,7 @@ from chainsim.support.system.files import require_valid_name
 
 if TYPE_CHECKING:
     from chainsim.chain.entries import ReceiptChain
-    from chainsim.chain.token_days import TokenDay
+    from chainsim.chain.export.tables import DerivedTable
     from nodes.ledger.genesis import Genesis
 
 FORMATS = ("beancount", "goaml", "csv", "xlsx", "genesis")
@@ -98,10 +98,12 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
     return 1 if source.gap else 0
 
 
-def _refuse_replacing(format_: str, folder: Path, target: Path | None) -> None:
-    """Raises ``Refused`` if exporting the chain in ``folder`` would replace a file of the user."""
+def _refuse_replacing(
+    format_: str, folder: Path, target: Path | None, derived: Sequence[DerivedTable] = ()
+) -> None:
+    """Raises ``Refused`` if exporting the chain in ``folder`` would replace a file of the user.
+    The ``derived`` tables are only known once the chain has been read."""
     from chainsim.chain.export import tables, workbook
-    from chainsim.chain.token_days import HISTORY_TABLE
     from chainsim.results.storage.inputs import is_input_of
 
     if format_ == "goaml":  # The reports' file names are unknown until the chain has been read.
@@ -109,7 +111,8 @@ def _refuse_replacing(format_: str, folder: Path, target: Path | None) -> None:
     place = target or folder / "export" / _DEFAULT_NAMES[format_]
     files = [place]
     if format_ == "csv":
-        files = [place / f"{name}.csv" for name in (*tables.TABLES, HISTORY_TABLE)]
+        names = [table.name for table in derived] or tables.TABLES
+        files = [place / f"{name}.csv" for name in names]
     kind = workbook.KIND if format_ == "xlsx" else _record_of(format_, place).kind
     inputs = [file for file in files if is_input_of(folder, file)]
     for file in files:
@@ -251,11 +254,13 @@ def _write(format_: str, origin: _Source, target: Path | None, settings: Path | 
     folder, source = origin.folder, origin.database
     path = target or folder / "export" / _DEFAULT_NAMES.get(format_, "")
     if format_ == "csv":
-        written = tables.write_tables(source, path, _programme_history(origin))
+        derived = _derived_tables(origin)
+        _refuse_replacing(format_, folder, target, derived)
+        written = tables.write_tables(source, path, derived)
         _record_of(format_, path).add(written)
         return written
     if format_ == "xlsx":
-        return workbook.write_workbook(source, path, _programme_history(origin))
+        return workbook.write_workbook(source, path, _derived_tables(origin))
     chain = read_chain(source)
     genesis = origin.genesis()
     if format_ == "goaml":
@@ -271,13 +276,12 @@ def _write(format_: str, origin: _Source, target: Path | None, settings: Path | 
     return [path]
 
 
-def _programme_history(origin: _Source) -> list[TokenDay]:
-    """The daily history of all issued tokens (the *programme*), as rows of a table. It is empty if
-    the chain's state or any block is missing."""
+def _derived_tables(origin: _Source) -> list[DerivedTable]:
+    """The tables of the issued tokens (the *programme*) and of the contracts."""
     from chainsim.api.chains import stored_summary
-    from chainsim.chain.browse.programme_history import history_in
     from chainsim.chain.browse.source import Source
     from chainsim.chain.database import Unreadable
+    from chainsim.chain.export.derived import derived_tables
 
     if origin.database is None:
         return []
@@ -285,10 +289,11 @@ def _programme_history(origin: _Source) -> list[TokenDay]:
     source = Source(origin.database, "", origin.genesis, summary, origin.began_us)
     try:
         with source.reading():
-            history = history_in(source)
-            return history.rows() if history else []
+            if source.origin and source.genesis.contracts and source.state is None:
+                output.note(f"The contracts' tables are left out. {source.state_notes[-1]}")
+            return derived_tables(source)
     except Unreadable as error:  # the stored tables may still be readable
-        output.note(f"the programme's history is left out, because {error}")
+        output.note(f"the tables of the programme and of contracts are left out, because {error}")
         return []
 
 
