@@ -21,7 +21,7 @@ from chainsim.dashboard.drawing.display import MIN_ZOOM_US
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.prompt import PASTE, Prompt
 from chainsim.dashboard.model.scene import Statement
-from chainsim.dashboard.panels.footer import MARKET_LACKS, REAL_LACKS
+from chainsim.dashboard.panels.footer import REAL_LACKS, VIEW_LACKS
 from chainsim.dashboard.playback import breakpoints
 from scenarios.syntax.typed_line import split_line, unquoted
 
@@ -100,8 +100,8 @@ class App(Controls):
             self._open_neighbour(BLOCK_STEPS[key])
         elif self._overlay == "menu":
             self._choose(key)
-        elif self._shows_market and key in MARKET_LACKS:
-            self.say("this key belongs to the consensus view: press Tab first")
+        elif self.tab in VIEW_LACKS and key in VIEW_LACKS[self.tab]:
+            self.say("this key belongs to another view: press Tab first")
         elif self._unavailable(key):
             self.say("a real network can't be paused or rewound; only a simulation can")
         elif key in KEYS:

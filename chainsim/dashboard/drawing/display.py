@@ -22,6 +22,7 @@ from chainsim.dashboard.actions.live_faults import LiveFault
 from chainsim.dashboard.drawing import layout
 from chainsim.dashboard.drawing.grid import (
     MarketSize,
+    contract_bands,
     grid_of,
     market_bands,
     opening_view,
@@ -132,7 +133,8 @@ class Display:
 
     @property
     def _shows_market(self) -> bool:
-        return self.tab == "market"
+        """Whether the view is one of business, in which keys act on parties."""
+        return self.tab in ("market", "contracts")
 
     @cached_property
     def _market_size(self) -> MarketSize:
@@ -275,7 +277,8 @@ class Display:
                 return self._panels.draw(name, scene, *size)
 
             if self._shows_market:
-                bands = market_bands(width, height - 1 - len(top), self._market_size)
+                bands_of = market_bands if self.tab == "market" else contract_bands
+                bands = bands_of(width, height - 1 - len(top), self._market_size)
                 body = with_bands([], bands, width - 2, end - len(top), draw)
             else:
                 body = opening_view(scene, grid, end - len(top), draw)

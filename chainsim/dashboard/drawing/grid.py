@@ -156,6 +156,15 @@ def market_bands(width: int, rows: int, size: MarketSize) -> list[Band]:
     return bands + _sharing(rows - sum(band.height for band in bands), lists)
 
 
+def contract_bands(width: int, rows: int, size: MarketSize) -> list[Band]:
+    """Likewise for the contracts view: the figures, and below them the tables."""
+    figure_rows = min(1 + size.figures, rows // 4)
+    if figure_rows < 2:  # There is no figure, or room only for the title.
+        return [Band(rows, {"tables": width - 2})]
+    figures = Band(figure_rows, {"contracts": width - 2})
+    return [figures, Band(rows - figure_rows, {"tables": width - 2})]
+
+
 def _sharing(rows: int, panels: list[dict[str, int]]) -> list[Band]:
     """Bands of equal height, of which the first ones get the remaining rows."""
     height, remainder = divmod(rows, len(panels))

@@ -32,7 +32,7 @@ from scenarios.syntax.party_names import distinct_names, obscured_names
 MAX_NAME_CELLS: Final = 24
 """A validator with a longer name is shown by its id, because the table has no room for it."""
 
-Tab = Literal["overview", "programme", "market", "consensus"]
+Tab = Literal["overview", "programme", "market", "contracts", "consensus"]
 """The views through which the Tab key cycles; "programme" shows the issued securities."""
 
 
@@ -64,6 +64,7 @@ class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
     has_assets: bool = False
     has_market: bool = False
     """Whether the run is a simulation with assets, and so has a market view."""
+    has_contracts: bool = False
 
     def say(self, template: str, *arguments: object) -> str:
         """Fills in a template, after replacing PBFT's terms in it, such as "primary", by those of
@@ -83,7 +84,10 @@ class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
         """The run's views, beginning with the one that it opens with."""
         if not self.has_market:
             return "overview", "consensus"
-        return "programme" if self.has_series else "overview", "market", "consensus"
+        first: Tab = "programme" if self.has_series else "overview"
+        if self.has_contracts:
+            return first, "market", "contracts", "consensus"
+        return first, "market", "consensus"
 
     def tab_after(self, tab: Tab) -> Tab:
         return self.tabs[(self.tabs.index(tab) + 1) % len(self.tabs)]
@@ -160,6 +164,7 @@ def run_info(simulation: Simulation) -> RunInfo:
         has_series=bool(scenario_units(scenario).series),
         names={id_: name for id_, name in names.items() if cell_len(name) <= MAX_NAME_CELLS},
         has_assets=has_assets(scenario),
+        has_contracts=bool(simulation.genesis.contracts),
         has_market=has_assets(scenario) and simulation.world.KIND == "simulated",
     )
 

@@ -5,9 +5,11 @@ a class, such as "commodity". A vault's *statements* report the stock that backs
 The values are the same as in ``chainsim show``.
 """
 
+from __future__ import annotations
+
 from collections import Counter
 from collections.abc import Iterable
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from chainsim.chain.browse.programme import Token, asset_class_of, programme_of
 from chainsim.chain.browse.reserves import LastStatements, last_statements
@@ -22,6 +24,10 @@ from nodes.ledger.store import kinds
 from nodes.ledger.values.contract_records import Movement, trades_in
 from scenarios.plan.context import stated_prices
 
+if TYPE_CHECKING:
+    from chainsim.chain.browse.contract_contents import ContentsIndex
+    from chainsim.dashboard.model.state_mirror import StateMirror
+
 MAX_SERIES: Final = 5
 """The table has a row for each series up to this many series, and a row for each class beyond."""
 
@@ -30,9 +36,14 @@ class Register:
     """The programme after one block, and the holdings of each party."""
 
     def __init__(
-        self, ledger: Ledger, statements: LastStatements, fills: Iterable[Movement] = ()
+        self,
+        state: LedgerState,
+        statements: LastStatements,
+        fills: Iterable[Movement],
+        contents: ContentsIndex | None,
     ) -> None:
-        state = LedgerState.of(ledger)
+        self.contents: Final = contents
+        """The tables, holds and debts of the chain's contracts, if it has any."""
         self.programme: Final = programme_of(state, statements=statements, fills=fills)
         self.series: Final = {series.id: series for series in state.entries(kinds.SERIES).values()}
         self.parties: Final = {party.id: party for party in state.entries(kinds.PARTY).values()}
@@ -43,7 +54,7 @@ class Register:
             self.holdings[accounts[kinds.ACCOUNT, account].owner][asset] += balance.total
         self.cash_accounts: Final = {
             account.id: account.cash_account
-            for account in ledger.genesis.accounts
+            for account in state.genesis.accounts
             if account.cash_account
         }
         self.groups: Final[dict[str, list[Token]]] = {}
@@ -77,6 +88,7 @@ class RegisterReader:
         self._statements: dict[str, StockStatement] = {}
         """The last statement about each series, up to the register's block."""
         self._board: PriceBoard | None = None
+        self._mirror: StateMirror | None = None
 
     def prices(self, run: LiveRun, fork: Fork | None) -> PriceBoard:
         """The prices after the register's block. They are followed only while they are shown."""
@@ -110,8 +122,19 @@ class RegisterReader:
         if run.simulation.genesis.contracts:
             for block in new_blocks:
                 self._fills += (fill for each in block.receipts for fill in trades_in(each.data))
-        self._register, self._source = Register(ledger, self._statements, self._fills), source
+        state, contents = self._read_state(run, ledger)
+        self._register = Register(state, self._statements, self._fills, contents)
+        self._source = source
         return self._register
+
+    def _read_state(self, run: LiveRun, ledger: Ledger) -> tuple[LedgerState, ContentsIndex | None]:
+        if not ledger.genesis.contracts:
+            return LedgerState.of(ledger), None
+        # A run without contracts must not pay for this import.
+        from chainsim.dashboard.model.state_mirror import StateMirror
+
+        self._mirror = self._mirror or StateMirror(ledger.genesis)
+        return self._mirror.follow(ledger, run.model.subjects), self._mirror.contents
 
 
 def _blocks(run: LiveRun, first: int, last: int) -> list[Block]:

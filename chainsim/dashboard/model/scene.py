@@ -200,10 +200,6 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return self.reading.requests.end_us < self.now_us and self.mode != "OVER"
 
     @property
-    def shows_market(self) -> bool:
-        return self.tab == "market"
-
-    @property
     def voters(self) -> Voters:
         """The run's validator sets, and the periods in which members could not vote."""
         assert self.service.voters, "only the summaries of old releases lack the record"

@@ -13,6 +13,7 @@ from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels import (
     chain,
+    contract_tables,
     deals,
     events,
     fork_branches,
@@ -89,6 +90,9 @@ PANELS: Final[dict[str, Panel]] = {
     "prices": Panel("", prices.prices, lambda scene: (_programme_key(scene), scene.page)),
     "holders": Panel("", holders.holders, _holders_key),
     "contracts": Panel("", contracts.contracts, lambda scene: (scene.read_contracts(), scene.page)),
+    "tables": Panel(
+        "", contract_tables.contract_tables, lambda scene: (_programme_key(scene), scene.page)
+    ),
     "due": Panel("", settlements.due, _market_key),
     "latest": Panel("", settlements.latest, _market_key),
 }

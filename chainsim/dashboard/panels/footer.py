@@ -55,6 +55,9 @@ HINTS = (
 """(key, what it does), the most useful first. A narrow footer drops hints from the end."""
 MARKET_LACKS = ("b", "enter", "z/x", "[]", "[", "]", "v")
 """The keys and hints that the market view doesn't have."""
+CONTRACTS_LACK = (*MARKET_LACKS, "c", "i", "↑↓", "up", "down", "left", "right")
+"""Likewise for the contracts view, which shows no selected party."""
+VIEW_LACKS = {"market": MARKET_LACKS, "contracts": CONTRACTS_LACK}
 REPLAY_LACKS = (":", "c", "i", "b", "f", "u")
 """The keys that a replay doesn't have, because they would change the run."""
 REAL_LACKS = ("space", "+-", "n/p", *".,>+-gnpkubr")
@@ -73,8 +76,8 @@ def _hints(scene: Scene) -> list[tuple[str, str]]:
     hints = ({"?": "help", "tab": next_tab} if scene.tab == "consensus" else first) | dict(HINTS)
     if scene.mode == "PAUSED":
         hints["space"] = "play"
-    if scene.shows_market:
-        return [hint for hint in hints.items() if hint[0] not in MARKET_LACKS]
+    if lacking := VIEW_LACKS.get(scene.tab):
+        return [hint for hint in hints.items() if hint[0] not in lacking]
     return list(hints.items())
 
 

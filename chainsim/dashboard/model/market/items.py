@@ -75,12 +75,14 @@ class Item(NamedTuple):
 def items_of_rows(
     rows: Iterable[Movement], steps: Mapping[int, RequestRow], valuation: Valuation
 ) -> Iterator[Item]:
-    """Yields the items for the rows that are due or were, and for planned ones that will be.
-    ``steps`` has the request of each step, by its position in the plan."""
+    """Yields the items for the rows that are due or were, and for the planned ones and the
+    contracts' debts that will be. ``steps`` has the request of each step, by its position in the
+    plan."""
     groups: dict[object, list[Movement]] = defaultdict(list)
     for number, row in enumerate(rows):
         # ``COLUMN_OF`` contains the outcomes that count as settlements, such as on time or failed.
-        if row.outcome in COLUMN_OF or (_is_ahead(row) and row.plan.step is not None):
+        is_listed_ahead = row.plan.step is not None or row.kind == "debt"
+        if row.outcome in COLUMN_OF or (is_listed_ahead and _is_ahead(row)):
             subject = row.kind, row.series, row.reference, row.outcome, row.ending
             groups[subject if row.kind in COLLECTIVE else number].append(row)
     for group in groups.values():
