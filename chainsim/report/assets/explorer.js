@@ -20,6 +20,7 @@ const explorerDrawn = (async () => {
   const pages = (await unpackedJson("explorer-pages"))
     .map(([names, aliases, hash, [title, sections]]) => ({names, aliases, hash, title, sections}));
   const known = new Set(pages.flatMap((page) => page.names));
+  const isContract = (page) => page.names[0].startsWith("contract ");
 
   function element(tag, properties, ...children) {
     const node = Object.assign(document.createElement(tag), properties);
@@ -108,10 +109,21 @@ const explorerDrawn = (async () => {
     if (aliased.length) return draw(query, aliased);
     const prefix = text.replace(/^0x/, "");
     const words = text.replaceAll(",", "").split(/\s+/);
-    draw(query, pages.filter((page) => {
-      const about = [page.title, ...page.aliases].join(" ").toLowerCase().replaceAll(",", "");
-      return (prefix.length >= 4 && page.hash.startsWith(prefix)) || words.every((word) => about.includes(word));
-    }));
+    const hasWords = (texts) => {
+      const about = texts.join(" ").toLowerCase().replaceAll(",", "");
+      return words.every((word) => about.includes(word));
+    };
+    draw(query, pages.filter((page) =>
+      (prefix.length >= 4 && page.hash.startsWith(prefix)) || searchedLines(page).some(hasWords)));
+  }
+
+  // The lines in which words are sought: a page's title and aliases, and each row of a contract.
+  function searchedLines(page) {
+    const lines = [[page.title, ...page.aliases]];
+    for (const [title, rows] of isContract(page) ? page.sections : []) {
+      lines.push(...rows.map((row) => [page.names[1], title, ...row.map((cell) => Array.isArray(cell) ? cell[0] : cell)]));
+    }
+    return lines;
   }
 
   let open = null;  // the address of the screen that is drawn
@@ -136,7 +148,7 @@ const explorerDrawn = (async () => {
     if (location.hash.startsWith("#show=")) target.focus({preventScroll: true});  // the link that had the focus is gone
   }
 
-  const lists = pages.filter((page) => page === pages[0] || page.names[0].startsWith("list "));
+  const lists = pages.filter((page) => page === pages[0] || page.names[0].startsWith("list ") || isContract(page));
   document.getElementById("explorer-lists").append(...lists.map(({names}) => link([names[1], names[0]])));
   explorer.querySelector("form").addEventListener("submit", (event) => {
     event.preventDefault();

@@ -7,7 +7,7 @@ such as ``pays bank-b``.
 
 The explorer adds at most 1 MB to the report. Each kind of screen has a share of that size, which is
 filled with the most interesting screens first; a note says what is left out. The explorer verifies
-nothing. Of its screens, a printout has only the tokens' largest holders.
+nothing. Of its screens, a printout has only the tokens' largest holders and the contracts.
 """
 
 import zlib
@@ -36,6 +36,7 @@ from scenarios.schema import Scenario
 SHARES: Final = {
     "lists": 60_000,
     "assets": 20_000,
+    "contracts": 35_000,
     "accounts and parties": 230_000,
     "blocks": 150_000,
     "transactions": 250_000,
@@ -75,6 +76,7 @@ class Explorer:
             assets = [link(id_, "asset") for id_ in source.assets]
             accounts = [link(id_, "account") for id_ in source.subjects.owners]
             accounts += [Link(id_, source.party_target(id_)) for id_ in source.parties]
+            contracts = [link(each.id, "contract") for each in source.genesis.contracts or ()]
             has_rows = {"parties": bool(source.parties), "assets": bool(assets)}
         self._chain: Final = Chain(source, for_screens=True)
         self._cut: Final[list[str]] = []
@@ -96,6 +98,9 @@ class Explorer:
         blocks.sort(key=lambda cell: cell.target not in suggested)
         self._add_transactions(featured, self._add_named("blocks", blocks))
         self._assets: Final = self._add_named("assets", assets)
+        self._contracts: Final = [self._chain.contract(name.text) for name in contracts]
+        embedded = self._add_pages("contracts", contracts, self._contracts)
+        self._note_cut("contracts", len(embedded), len(contracts))
 
         # The accounts with the most links to them go first.
         mentions = Counter(cell.target for page in self.pages for cell in links(page.screen))
@@ -121,6 +126,13 @@ class Explorer:
                 holders = asset.screen(limit).sections[-1]
                 tables.append(holders._replace(title=f"{asset.id}: {holders.title}"))
         return tables
+
+    def contract_tables(self) -> dict[str, list[Section]]:
+        """For each contract, its calls, tables, holds and debts, cut as ``show`` cuts them."""
+        return {
+            contract.id: [section for section in contract.screen().sections if section.columns]
+            for contract in self._contracts
+        }
 
     def _add_pages[S: values.Shown](
         self, kind: str, names: list[Link], contents: Iterable[S]
@@ -148,9 +160,12 @@ class Explorer:
         """Looks up and adds the named pages while they fit, and records how many are left out."""
         names = list(dict.fromkeys(names))
         added = self._add_pages(kind, names, (self._chain.find(name.target) for name in names))
-        if len(added) < len(names):
-            self._cut.append(f"{len(added):,} of {len(names):,} {kind}")
+        self._note_cut(kind, len(added), len(names))
         return added
+
+    def _note_cut(self, kind: str, added: int, wanted: int) -> None:
+        if added < wanted:
+            self._cut.append(f"{added:,} of {wanted:,} {kind}")
 
     def _entries(self, name: str) -> tuple[values.ShownEntry, ...]:
         selected = self._chain.find(link(name, "list").target)

@@ -200,6 +200,7 @@ def page(observed: Observed) -> str:
             explorer=explorer,
             explorer_pages=_gzip_base64_json(explorer.pages) if explorer else "",
             holders=explorer.holder_tables(PRINTED_HOLDERS) if explorer else (),
+            contracts=explorer.contract_tables() if explorer else {},
             evidence=_evidence(observed),
             scenario=scenario[:SCENARIO_BYTES],
             scenario_cut=len(scenario) > SCENARIO_BYTES,
