@@ -9,7 +9,7 @@ import chainsim
 from scenarios.loader import ScenarioErrors, load_text
 from tests.unit.cli.printed import invoke
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
 
 PARTITION, CHEAT, FORK = "# A partition", "# A cheating leader", "# A fork"
 

@@ -233,6 +233,7 @@ def test_each_refusal_names_its_reason_or_remedy(chainsim, runs, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_summary_runs")
 def test_the_templates_last_trade_has_a_proof_while_its_votes_are_in_flight(chainsim):
     chainsim("new", "bill")
     folder = api.run("bill.toml", {"consensus.protocol": "qbft"}, out="runs").folder

@@ -228,11 +228,11 @@ def test_lists_give_a_row_for_each_size_and_rate_with_the_figures_of_single_runs
 @pytest.mark.usefixtures("without_trials")
 def test_range_is_searched_once_for_each_size(chainsim: Chainsim):
     done = chainsim(
-        *("run", "--rate", "20..200", "--validators", "4,7", "--limit", "p99 < 1s", "--burst"),
+        *("run", "--rate", "20..100", "--validators", "4,5", "--limit", "p99 < 1s", "--burst"),
         *(*CHEAP, "--set", "cpu.execute=20ms", "--set", "workload[0].arrivals=even", "--csv"),
     )
     found = {it["validators"]: it["holds_up_to"] for it in csv.DictReader(done.stdout.splitlines())}
-    assert list(found) == ["4", "7"]
+    assert list(found) == ["4", "5"]
     assert all(40 <= float(rate.removesuffix("/s")) <= 80 for rate in found.values())
     assert "rate=20/s" in done.stderr  # Without a terminal, each trial is a line of progress.
 

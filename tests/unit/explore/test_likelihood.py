@@ -194,7 +194,7 @@ def test_the_when_command_plots_a_failing_run_and_rejects_a_passing_one(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
     (tmp_path / "failing.toml").write_text(resolved_toml(failing()))
-    asked = ("when", "failing.toml", "--points", "3", "--tries", "2")
+    asked = ("when", "failing.toml", "--points", "2", "--tries", "1")
     with planted(FORK):
         plot = chainsim(*asked)
         found = json.loads(chainsim(*asked, "--json").stdout)

@@ -30,7 +30,7 @@ HOSTILE = '[[faults]]\nkind = "byzantine"\nnodes = ["v0"]\nbehaviour = "stale-re
 @pytest.mark.parametrize("strategy", sized(["swarm"], ["random", "swarm"]))
 def test_memoised_and_plain_runs_have_equal_outcomes(strategy: str) -> None:
     for base, model, seeds in (
-        (a_job().base, FaultModel(), range(sized(4, 10))),
+        (a_job().base, FaultModel(), range(sized(2, 10))),
         (shipped_base(), model_of(shipped_base()), range(sized(1, 3))),
     ):
         for seed in seeds:

@@ -5,6 +5,7 @@ import pytest
 from chainsim.checks.suite import SPECIFICATION
 from chainsim.explore.mutants import NoMutants, Planted, load, planted
 from chainsim.explore.sweep.outcome import BROKEN, Outcome, run_scenario
+from chainsim.explore.sweep.strategies import STRATEGIES
 from tests.mutants import MUTANTS
 from tests.mutants.counterexamples import saved
 from tests.unit.explore.support import a_job, run_seed
@@ -22,9 +23,10 @@ def test_the_mutant_table_is_complete_and_explains_inapplicable_rows() -> None:
 
 def test_every_mutant_applies_and_reverts_cleanly(clean: Outcome) -> None:
     job = a_job()
+    scenario = STRATEGIES[job.strategy].draw(job.base, job.model, 1)
     for number in APPLICABLE:
         with planted(Planted("tests.mutants", number)):
-            found = run_seed(job.base, job.strategy, job.model, 1).found
+            found = run_scenario(scenario).found
         assert BROKEN not in {each.check for each in found}, f"{number} no longer fits the code"
     assert run_seed(job.base, job.strategy, job.model, 1) == clean
 

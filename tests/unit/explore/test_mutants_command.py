@@ -98,7 +98,19 @@ def test_a_mutant_survives_if_its_detecting_checks_are_disabled(mutants: Chainsi
         (("--without", "livenes"), 'there is no "livenes"; did you mean "liveness"'),
         (("--from", "not-json.txt"), "isn't a table of mutants"),
         (("--from", "nothing.json"), "does not exist"),
-        (("--save", "no/such/folder/table.json", "--only", "23", "--seeds", "1"), "can't write"),
+        (
+            (
+                "--save",
+                "no/such/folder/table.json",
+                "--only",
+                "2",
+                "--seeds",
+                "1",
+                "--strategy",
+                "random",
+            ),
+            "can't write",
+        ),
         (("--seeds", "0"), "holds no seeds"),
     ],
 )

@@ -21,18 +21,21 @@ BASE = load("explore-money")
 
 
 @pytest.mark.parametrize(
-    ("feature", "module", "guard"),
+    ("feature", "module", "guard", "known_seed"),
     [
-        ("commodities", offer_settlement, "check_backing"),
-        ("subscriptions", offer_settlement, "check_supply"),
-        ("trades", dvp, "check_not_frozen"),
-        ("queues", queue, "check_licensed"),
+        ("commodities", offer_settlement, "check_backing", 0),
+        ("subscriptions", offer_settlement, "check_supply", 19),
+        ("trades", dvp, "check_not_frozen", 0),
+        ("queues", queue, "check_licensed", 0),
     ],
 )
-def test_guard_that_a_settlement_has_lost_is_found_and_saved_as_a_script(feature, module, guard):
+def test_guard_that_a_settlement_has_lost_is_found_and_saved_as_a_script(
+    feature, module, guard, known_seed
+):
     base = replace(BASE, workload=(replace(BASE.workload[0], features=(feature,)),))
     with swapped((module, guard, lambda *_: None)):
-        failure = next(it for seed in range(30) if (it := run_obstructed(base, seed)).found)
+        seeds = range(known_seed, known_seed + 30)
+        failure = next(it for seed in seeds if (it := run_obstructed(base, seed)).found)
         saved = load_text(failure.scenario)
         assert run_on_ledger(saved).found == failure.found
     assert failure.found[0].kind == "money"

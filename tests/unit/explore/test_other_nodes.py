@@ -92,7 +92,9 @@ def test_some_light_observer_catches_two_forgers() -> None:
         caught = {(it.node, blamed_node(it.cause)) for it in milestones(scenario, "liar-caught")}
         return len(caught) > len({observer for observer, _ in caught})
 
-    assert any(catches_two(it) for it in sample() if it.observers and len(hostile_in(it)) > 1)
+    forged = [it for it in sample() if it.observers and len(hostile_in(it)) > 1]
+    forged.sort(key=lambda it: it.seed != 95)  # trying this one first saves the search
+    assert any(map(catches_two, forged))
 
 
 def test_sweep_of_an_opaque_protocol_injects_client_faults_and_adds_no_observer() -> None:

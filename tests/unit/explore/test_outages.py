@@ -19,9 +19,9 @@ pytestmark = pytest.mark.slow
 
 
 def test_some_seeds_combine_power_cuts_torn_writes_and_frequent_compaction() -> None:
-    drawn = [shipped_draw("random", seed) for seed in range(300)]
+    drawn = [shipped_draw("random", seed) for seed in range(sized(100, 300))]
     with_outages = [s for s in drawn if s.disk.rewrite_after == OFTEN]
-    assert 5 <= len(with_outages) <= 40
+    assert 5 / 300 <= len(with_outages) / len(drawn) <= 40 / 300
     for scenario in with_outages:
         kinds = [fault.kind for fault in scenario.faults]
         assert "torn-write" in kinds

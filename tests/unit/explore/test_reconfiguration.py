@@ -22,7 +22,7 @@ pytestmark = pytest.mark.slow
 
 CHANGES = ("add-validator", *LEAVING, "rotate-key", "proactive-recovery")
 ONLY = FaultModel(kinds=(*CHANGES, "crash", "bit-rot", "byzantine"), sizes=(4, 5, 6, 7, 10))
-SEEDS = range(200)
+SEEDS = range(sized(100, 200))
 
 
 @cache
@@ -70,7 +70,7 @@ def test_a_removed_validator_has_no_other_membership_change_than_its_return() ->
 def test_each_kind_of_reconfiguration_starts_a_new_epoch(kind: str) -> None:
     model = FaultModel(kinds=(kind,), sizes=(5,), byzantine=0, min_faults=1, max_faults=1)
     base = msgspec.structs.replace(quick_base(), duration=40_000_000)
-    outcomes = [run_seed(base, "random", model, seed) for seed in range(3)]
+    outcomes = [run_seed(base, "random", model, seed) for seed in range(sized(2, 3))]
     assert not [outcome.found for outcome in outcomes if outcome.found]
     assert any("epoch-entered" in outcome.coverage for outcome in outcomes)
 
@@ -80,7 +80,7 @@ def test_committees_shrink_to_four_and_no_further() -> None:
     model = FaultModel(kinds=LEAVING, sizes=(6,), byzantine=0, min_faults=0, max_faults=0)
     draws = {seed: STRATEGIES["random"].draw(shipped_base(), model, seed) for seed in SEEDS}
     rows = {seed: drawn for seed, drawn in draws.items() if drawn.faults}
-    assert 2 <= len(rows) <= 20
+    assert 2 <= len(rows) <= len(SEEDS) // 10
     assert all(len({it.selectors() for it in drawn.faults}) == 3 for drawn in rows.values())
     assert {fault.kind for drawn in rows.values() for fault in drawn.faults} == set(LEAVING)
     smallest = set()

@@ -96,7 +96,9 @@ def test_shrinking_drops_single_settings_and_leaders_of_a_change():
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize("number", [905, 906])
 def test_a_drawn_change_exposes_a_replica_that_forgets_it(number, protocol):
-    for scenario in filter(changes, scenarios(ALWAYS, f"consensus.protocol={protocol}")):
+    drawn_changes = filter(changes, scenarios(ALWAYS, f"consensus.protocol={protocol}"))
+    known_seed = {"pbft": 2, "qbft": 3}[protocol]  # trying it first saves the search
+    for scenario in sorted(drawn_changes, key=lambda it: it.seed != known_seed):
         with planted(Planted("tests.mutants.membership", number)):
             violations = run_scenario(scenario, further=judges(scenario), gives_up=True).found
         if violations:
