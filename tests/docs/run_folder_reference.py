@@ -9,6 +9,7 @@ from chainsim.chain.browse.programme import Programme, Token
 from chainsim.chain.browse.programme_history import CapPeak, ValuePeak
 from chainsim.chain.browse.statement_values import DealLine, Statement
 from chainsim.chain.browse.token_values import TokenValue
+from chainsim.chain.browse.trades import SettledTrade, TradedPrices
 from chainsim.chain.browse.values import Account, Contract, ShownEntry
 from chainsim.chain.export import goaml_settings
 from chainsim.chain.proofs.checking import SignedFact
@@ -78,6 +79,8 @@ SHOW = {
     "gains": Gain,
     "tokens": Token,
     "value": TokenValue,
+    "traded": TradedPrices,
+    "last": SettledTrade,
     "backing": Backing,
     "limits": HolderLimit,
     "custody": Custody,

@@ -203,7 +203,8 @@ class Holdings:
             asset = replace(asset, limits=holder_limits_in(state, in_force, source.amount, history))
         notes = tuple(dict.fromkeys((*source.state_notes, *asset.notes, *pause_notes(state))))
         value = source.value(asset.supply.minor, name)
-        return replace(asset, notes=notes, terms=self._terms(series), value=value)
+        traded = source.trades.prices(name)
+        return replace(asset, notes=notes, terms=self._terms(series), value=value, traded=traded)
 
     def holders(self, name: str) -> Asset:
         """The supply and the holders of an asset. Unlike ``asset``, this doesn't read the state."""

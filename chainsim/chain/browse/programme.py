@@ -7,14 +7,12 @@ stored chain.
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Sequence
 from decimal import Decimal
 from functools import partial
 
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.chain import lookup
 from chainsim.chain.browse.gains import Gain
 from chainsim.chain.browse.holder_limits import holder_limits_in, stored_history
 from chainsim.chain.browse.programme_history import (
@@ -32,6 +30,7 @@ from chainsim.chain.browse.reserves import (
 from chainsim.chain.browse.restrictions import pause_notes
 from chainsim.chain.browse.token_order import series_in_order
 from chainsim.chain.browse.token_values import TokenValue, token_value, total_value
+from chainsim.chain.browse.trades import TradedPrices, TradeLog
 from chainsim.chain.browse.values import Amount, Shown
 from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
@@ -40,11 +39,8 @@ from chainsim.support.text.amounts import unit_of
 from nodes.ledger.conventions.currencies import USD, decimal_places_of
 from nodes.ledger.limit_use import History, HolderLimit
 from nodes.ledger.outcomes.custody import Custody, custody_by_firm
-from nodes.ledger.outcomes.deals import types_of
 from nodes.ledger.store import kinds
 from nodes.ledger.values.cap_parts import cents_by_series
-from nodes.ledger.values.contract_records import MovedLeg, Movement, trades_in
-from nodes.ledger.values.market_records import Lot
 from nodes.ledger.values.records import EXCHANGE, UNKNOWN_COUNTRY, Series, Supply
 
 
@@ -86,6 +82,8 @@ class Token(msgspec.Struct, frozen=True, kw_only=True):
     """Whether an authority has halted the series."""
     value: TokenValue | None = None
     """Its price, its yield and the market value of ``outstanding``; None if blocks are missing."""
+    traded: tuple[TradedPrices, ...] = ()
+    """The prices of its ``trades`` in each currency, beginning with that of the last trade."""
 
 
 class Exchange(msgspec.Struct, frozen=True):
@@ -155,7 +153,7 @@ class Programme(Shown, frozen=True, kw_only=True):
 
 
 class _Sums:
-    """The holdings and the settled secondary trades of one series, in minor units."""
+    """The holdings of one series, in minor units."""
 
     def __init__(self) -> None:
         self.owners: set[str] = set()
@@ -163,9 +161,6 @@ class _Sums:
         """The amount held, by the country of its owners."""
         self.cap_cents = 0
         """The series' use of the cap, in US cents."""
-        self.trades = 0
-        self.paid: Counter[str] = Counter()
-        """The cash paid in trades, by currency."""
 
 
 def programme_of(
@@ -174,12 +169,13 @@ def programme_of(
     history: History | None = None,
     statements: LastStatements | None = None,
     by_day: ProgrammeHistory | None = None,
-    fills: Iterable[Movement] = (),
+    trades: TradeLog | None = None,
 ) -> Programme:
-    """Scans all balances, parties and trades. The ``history`` explains any exceeded limits, and the
+    """Scans all balances and parties. The ``history`` explains any exceeded limits, and the
     vaults' ``statements`` show the attestations that the ledger refused. ``by_day`` gives the
-    prices and the peaks. ``fills`` are the trades of contracts, which only receipts record."""
-    sums, stated = _sums_by_series(state, fills), statements or {}
+    prices and the peaks. ``trades`` are those up to the state's block."""
+    sums, stated = _sums_by_series(state), statements or {}
+    log = trades or TradeLog()
     cap = used = unused = None
     if (cap_cents := state.genesis.policies.programme_cap_cents) is not None:
         counted = state.get(*kinds.PROGRAMME)
@@ -195,7 +191,9 @@ def programme_of(
         cap=cap,
         cap_used=used,
         cap_unused=unused,
-        tokens=tuple(_token(state, series, sums[series.id], history, stated) for series in listed),
+        tokens=tuple(
+            _token(state, series, sums[series.id], history, stated, log) for series in listed
+        ),
         order=tuple(series.id for series in series_in_order(state, stated)),
         exchanges=tuple(Exchange(firm.id, firm.name, firm.licence) for firm in firms),
         custody=custody_in(state),
@@ -218,18 +216,15 @@ def _with_values(programme: Programme, history: ValueHistory, home_currency: str
 
 
 def stored_programme(
-    database: Database, state: LedgerState, notes: tuple[str, ...], by_day: ProgrammeHistory | None
+    database: Database,
+    state: LedgerState,
+    notes: tuple[str, ...],
+    by_day: ProgrammeHistory | None,
+    trades: TradeLog,
 ) -> Programme:
     """The programme of a stored chain whose last block left this ``state``."""
     history = partial(stored_history, database)
-    calls = lookup.accepted(database, types_of("call")) if state.genesis.contracts else ()
-    fills = (
-        fill
-        for call in calls
-        if call.height <= state.height
-        for fill in trades_in(call.data.items())
-    )
-    return programme_of(state, notes, history, stored_statements(database), by_day, fills)
+    return programme_of(state, notes, history, stored_statements(database), by_day, trades)
 
 
 def custody_in(state: LedgerState) -> tuple[Custody[Amount], ...]:
@@ -241,7 +236,7 @@ def custody_in(state: LedgerState) -> tuple[Custody[Amount], ...]:
     return custody_by_firm(parties, accounts, balances, partial(_amount, state))
 
 
-def _sums_by_series(state: LedgerState, fills: Iterable[Movement]) -> dict[str, _Sums]:
+def _sums_by_series(state: LedgerState) -> dict[str, _Sums]:
     by_series = {series.id: _Sums() for series in state.entries(kinds.SERIES).values()}
     accounts, parties = state.entries(kinds.ACCOUNT), state.entries(kinds.PARTY)
     cap_parts = Counter[str]()
@@ -253,30 +248,7 @@ def _sums_by_series(state: LedgerState, fills: Iterable[Movement]) -> dict[str, 
             cap_parts[asset] += balance.cap_parts
     for asset, cents in cents_by_series(cap_parts).items():
         by_series[asset].cap_cents = cents
-    # DVP stands for delivery versus payment: a trade. If its series was repaid first, it delivered
-    # only the proceeds.
-    trades: list[Sequence[Lot | MovedLeg]] = [
-        (trade.delivery, trade.payment)
-        for trade in state.entries(kinds.DVP).values()
-        if trade.status == "SETTLED" and not trade.redeemed
-    ]
-    for delivery, payment in (*trades, *(fill.legs for fill in fills)):
-        if _is_secondary(state, delivery):
-            sums = by_series[delivery.asset]
-            sums.trades += 1
-            sums.paid[payment.asset] += payment.amount
     return by_series
-
-
-def _is_secondary(state: LedgerState, delivery: Lot | MovedLeg) -> bool:
-    """Whether a trade delivers a series between two parties, neither of which is its issuer."""
-    series = state.get(kinds.SERIES, delivery.asset)
-    if series is None:  # The trade exchanges two currencies.
-        return False
-    accounts = state.entries(kinds.ACCOUNT)
-    owners = {accounts[kinds.ACCOUNT, id_].owner for id_ in (delivery.source, delivery.target)}
-    issuer = state.get(kinds.ACCOUNT, series.issuer_account)
-    return len(owners) == 2 and not (issuer and issuer.owner in owners)
 
 
 def _token(
@@ -285,6 +257,7 @@ def _token(
     sums: _Sums,
     history: History | None,
     statements: LastStatements,
+    trades: TradeLog,
 ) -> Token:
     supply = state.get(kinds.SUPPLY, series.id) or Supply()
     outstanding = supply.issued - supply.redeemed
@@ -295,6 +268,7 @@ def _token(
         abroad = _amount(state, outstanding - sums.by_country[issuer.country] - unknown, series.id)
     cap_cents = state.genesis.policies.programme_cap_cents
     quantity = partial(_amount, state, asset=series.id)
+    paid = trades.turnover[series.id]
     return Token(
         id=series.id,
         unit=unit_of(series),
@@ -305,12 +279,13 @@ def _token(
         abroad=abroad,
         abroad_percent=percent(abroad.minor, outstanding) if abroad else None,
         unknown_country=_amount(state, unknown, series.id),
-        trades=sums.trades,
-        turnover=tuple(_amount(state, sums.paid[asset], asset) for asset in sorted(sums.paid)),
+        trades=trades.counts[series.id],
+        turnover=tuple(_amount(state, paid[asset], asset) for asset in sorted(paid)),
         limits=holder_limits_in(state, series, partial(_amount, state), history),
         backing=recorded_backing(state, series.id, quantity),
         refused_backing=refused_backing(statements, series.id, quantity),
         is_halted=state.get(kinds.HALTED, series.id) is not None,
+        traded=trades.prices(series.id),
     )
 
 

@@ -15,6 +15,7 @@ from chainsim.chain.browse.layout import Screen, Section, TableRow
 from chainsim.chain.browse.programme import Programme, Token, percent
 from chainsim.chain.browse.programme_history import CapPeak, ValuePeak
 from chainsim.chain.browse.reserves import refusal_text, shortfall_text
+from chainsim.chain.browse.trade_screen import BARS, traded_sections
 from chainsim.chain.browse.value_screen import total_text, unknown_value_remarks, values_section
 from chainsim.chain.browse.values import Amount
 from chainsim.chain.browse.wording import cut, link
@@ -24,7 +25,6 @@ from chainsim.support.text.quantities import percent_up, plural
 from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.outcomes.custody import Custody
 
-BARS: Final = "▁▂▃▄▅▆▇█"
 MAX_BARS: Final = 56
 """With its two dates, the chart then fits into 80 columns."""
 
@@ -41,6 +41,7 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
         Section("", [(line,) for line in (*_cap_lines(value), *_value_lines(value))]),
         Section(f"Tokens after block {value.height:,}", rows, columns, omitted),
         prices_section(value, limit),
+        *traded_prices_sections(value, limit, with_charts=True),
         gains_section(value, limit),
         *warning_sections(value.tokens_in_order),
         Section("", remarks),
@@ -57,6 +58,14 @@ def prices_section(value: Programme, limit: int | None) -> Section:
     """The table of the prices, yields and market values of the tokens that are outstanding."""
     values = [each for each in value.values if each.quantity.minor]
     return values_section(f"Market prices on {values[0].date}" if values else "", values, limit)
+
+
+def traded_prices_sections(
+    value: Programme, limit: int | None, *, with_charts: bool
+) -> list[Section]:
+    """The table of the prices at which the tokens have traded; empty if none has."""
+    traded = [(each, token.value) for token in value.tokens_in_order for each in token.traded]
+    return traded_sections(traded, limit, with_charts=with_charts)
 
 
 def warning_sections(tokens: Sequence[Token]) -> list[Section]:

@@ -97,7 +97,7 @@ class Chain(GivesHints):
                 )
             by_day = history_in(source)
             return self._printable(
-                stored_programme(source.database, source.state, source.notes, by_day)
+                stored_programme(source.database, source.state, source.notes, by_day, source.trades)
             )
 
     def find(self, name: int | str = "") -> values.Shown:

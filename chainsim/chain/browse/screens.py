@@ -24,6 +24,7 @@ from chainsim.chain.browse.reserves import refusal_text, shortfall_text
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.statement_screen import statement_sections
 from chainsim.chain.browse.token_values import TokenValue
+from chainsim.chain.browse.trade_screen import traded_sections
 from chainsim.chain.browse.value_screen import (
     total_text,
     unknown_value_remarks,
@@ -270,7 +271,10 @@ def _asset_screen(asset: values.Asset, source: Source, limit: int | None) -> Scr
     terms = facts([("supply", supply), *_price_rows(asset.value), *_term_rows(asset, source)])
     limits = limit_sections(asset.limits, source.subjects.units.series, None)
     instrument = asset.terms.get("instrument", "cash")
-    return Screen(f"Asset {asset.id}: {instrument}", [terms, *limits, holders])
+    traded = traded_sections(
+        [(each, asset.value) for each in asset.traded], limit, with_charts=True
+    )
+    return Screen(f"Asset {asset.id}: {instrument}", [terms, *traded, *limits, holders])
 
 
 def _price_rows(value: TokenValue | None) -> Iterator[tuple[str, Cell]]:

@@ -356,7 +356,9 @@ class Search:
     def _find_programme(self) -> Found:
         source = self._source
         if source.state:
-            return stored_programme(source.database, source.state, source.notes, history_in(source))
+            return stored_programme(
+                source.database, source.state, source.notes, history_in(source), source.trades
+            )
         assets = self._asset_matches("assets", source.assets)
         notes = (*source.state_notes, "The programme needs that state, so this lists the assets.")
         return Matches(notes, name="assets", matches=assets.matches if assets else ())

@@ -29,6 +29,7 @@ from chainsim.chain.browse.token_values import (
     stored_prices,
     token_value,
 )
+from chainsim.chain.browse.trades import TradeLog, stored_trades
 from chainsim.chain.browse.values import Amount
 from chainsim.chain.database import Database, open_database
 from chainsim.chain.lookup import HeaderRow, ReceiptRow, RequestRow
@@ -353,6 +354,11 @@ class Source:
         if self.missing_blocks or self.stated_prices is None:
             return None
         return stored_prices(self.database, self.genesis, self.stated_prices)
+
+    @cached_property
+    def trades(self) -> TradeLog:
+        """The trades of tokens; none if the state is unknown."""
+        return stored_trades(self.database, self.state) if self.state else TradeLog()
 
     def value(self, minor: int, asset: str) -> TokenValue | None:
         """Values a quantity of a series after the last block. Returns None for cash, and if the

@@ -42,6 +42,8 @@ class TokenValue(msgspec.Struct, frozen=True, kw_only=True):
     """The yield to maturity; None for a commodity, and from maturity on."""
     market_value: Amount | None
     """The value in USD at the latest exchange rate; None if the price or the rate is unknown."""
+    usd_price: Decimal | None = None
+    """A commodity's price as it was stated in USD, if ``price`` is converted from that."""
 
 
 def dollars(cents: int) -> Amount:
@@ -84,6 +86,12 @@ def price_of(prices: CurrentPrices, series: str) -> Decimal | None:
     return price.quantize(PLACES) if price == price.quantize(PLACES) else price.normalize()
 
 
+def usd_price_of(prices: CurrentPrices, series: str) -> Decimal | None:
+    """A commodity's current price in USD; None unless it was stated in USD."""
+    quote = prices.quote(series)
+    return Decimal(f"{quote.usd_price_e4}E-4") if quote and quote.usd_price_e4 else None
+
+
 def yield_of(prices: CurrentPrices, series: str) -> Decimal | None:
     """A series' current yield in percent, rounded to four decimal places."""
     exact = prices.yield_pct(series)
@@ -104,6 +112,9 @@ def token_value(prices: CurrentPrices, quantity: Amount, home_currency: str) -> 
         price_currency=home_currency if series.metal else None,
         yield_percent=yield_of(prices, series.id),
         market_value=None if cents is None else dollars(cents),
+        usd_price=usd_price_of(prices, series.id)
+        if series.metal and home_currency != USD
+        else None,
     )
 
 

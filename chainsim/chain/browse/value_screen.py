@@ -4,9 +4,10 @@ In a ``Section``, a column whose name begins with ">" is right-aligned.
 """
 
 from collections.abc import Iterator, Sequence
+from decimal import Decimal
 
 from chainsim.chain.browse.layout import Section
-from chainsim.chain.browse.token_values import TokenValue, total_value
+from chainsim.chain.browse.token_values import PLACES, TokenValue, total_value
 from chainsim.chain.browse.wording import cut, link
 from chainsim.support.text.prose import first_few
 from nodes.ledger.conventions.currencies import USD
@@ -21,11 +22,23 @@ def total_text(values: Sequence[TokenValue]) -> str:
     return f"{bound}{total.major:,f} {USD}"
 
 
+def price_text(price: Decimal) -> str:
+    """A price with four decimals. One that would read as zero gets an exponent."""
+    return f"{price:.1e}" if 0 < price < PLACES else f"{price:,.4f}"
+
+
+def official_price_text(value: TokenValue) -> str:
+    """A token's current price, and beside it the price in USD from which it was converted."""
+    if value.price is None:
+        return "unknown"
+    text = f"{price_text(value.price)} {value.price_currency or ''}".rstrip()
+    return f"{text} ({price_text(value.usd_price)} {USD})" if value.usd_price else text
+
+
 def value_cells(value: TokenValue) -> tuple[str, str, str]:
     """The texts of the price, the yield and the market value."""
-    price = "unknown" if value.price is None else f"{value.price:,f} {value.price_currency or ''}"
     return (
-        price.rstrip(),
+        official_price_text(value),
         "-" if value.yield_percent is None else f"{value.yield_percent:,f} %",
         f"{value.market_value.major:,f} {USD}" if value.market_value else "unknown",
     )

@@ -19,6 +19,7 @@ import msgspec
 from chainsim.chain.browse.layout import Screen, notebook_html, text_lines
 from chainsim.chain.browse.statement_values import Amount, ContractDebt, Statement
 from chainsim.chain.browse.token_values import TokenValue
+from chainsim.chain.browse.trades import TradedPrices
 from chainsim.results.values.reserves import Backing
 from chainsim.support.text.hints import HasNoTruthValue
 from consensus.support.decimals import standard_context
@@ -333,6 +334,8 @@ class Asset(Shown, frozen=True, kw_only=True):
     """The date of the price at which ``uncovered`` is valued."""
     value: TokenValue | None = None
     """A series' price, its yield and the market value of its ``supply``."""
+    traded: tuple[TradedPrices, ...] = ()
+    """The prices of a series' trades in each currency, beginning with that of the last trade."""
 
 
 class ContractRow(msgspec.Struct, frozen=True):

@@ -8,11 +8,11 @@ The values are the same as in ``chainsim show``.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
 from chainsim.chain.browse.programme import Token, asset_class_of, programme_of
 from chainsim.chain.browse.reserves import LastStatements, last_statements
+from chainsim.chain.browse.trades import TradeLog
 from chainsim.chain.state import LedgerState
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.market.prices import PriceBoard
@@ -21,7 +21,6 @@ from chainsim.results.values.fork import Fork
 from nodes.block import Block
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store import kinds
-from nodes.ledger.values.contract_records import Movement, trades_in
 from scenarios.plan.context import stated_prices
 
 if TYPE_CHECKING:
@@ -39,12 +38,13 @@ class Register:
         self,
         state: LedgerState,
         statements: LastStatements,
-        fills: Iterable[Movement],
+        trades: TradeLog,
         contents: ContentsIndex | None,
     ) -> None:
         self.contents: Final = contents
         """The tables, holds and debts of the chain's contracts, if it has any."""
-        self.programme: Final = programme_of(state, statements=statements, fills=fills)
+        self.programme: Final = programme_of(state, statements=statements, trades=trades)
+        self.trades: Final = trades
         self.series: Final = {series.id: series for series in state.entries(kinds.SERIES).values()}
         self.parties: Final = {party.id: party for party in state.entries(kinds.PARTY).values()}
         self.holdings: Final[dict[str, Counter[str]]] = {id_: Counter() for id_ in self.parties}
@@ -83,8 +83,8 @@ class RegisterReader:
         self._register: Register | None = None
         self._source: object = None
         """Identifies the chain behind the register: (count of the run's restarts, its branch)."""
-        self._fills: list[Movement] = []
-        """The trades that contracts have made up to the register's block."""
+        self._trades = TradeLog()
+        """The trades up to the register's block."""
         self._statements: dict[str, StockStatement] = {}
         """The last statement about each series, up to the register's block."""
         self._board: PriceBoard | None = None
@@ -111,19 +111,20 @@ class RegisterReader:
                 return self._register
         ledger = ledger or Ledger(run.simulation.genesis)
         first = 1
-        if self._register and self._source == source:
+        is_first_read = self._source != source
+        if self._register and not is_first_read:
             first = self._register.programme.height + 1
         else:  # The run was rewound, or follows another branch.
             self._statements.clear()
-            self._fills.clear()
+            self._trades = TradeLog()
             self._board = None
         new_blocks = _blocks(run, first, ledger.height)
         self._statements |= last_statements(stock_statements_in(new_blocks))
-        if run.simulation.genesis.contracts:
-            for block in new_blocks:
-                self._fills += (fill for each in block.receipts for fill in trades_in(each.data))
         state, contents = self._read_state(run, ledger)
-        self._register = Register(state, self._statements, self._fills, contents)
+        self._trades.add_blocks(new_blocks, state)
+        if is_first_read and state.genesis.predecessor:
+            self._trades.count_unlisted(state)
+        self._register = Register(state, self._statements, self._trades, contents)
         self._source = source
         return self._register
 

@@ -20,10 +20,12 @@ from chainsim.chain.browse.programme_screen import (
     limit_sections,
     prices_section,
     programme_screen,
+    traded_prices_sections,
     warning_sections,
 )
 from chainsim.chain.browse.source import Source
 from chainsim.chain.database import Database, Unreadable
+from chainsim.report.pages.trades import ShownTrades, read_trades
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.accounts import account_label
@@ -66,6 +68,9 @@ class LedgerMeasures(msgspec.Struct, frozen=True):
     """The table of the tokens' prices and market values, which ``programme`` also includes."""
     gains: Sequence[Section] = ()
     """Likewise, the table of the holders' gains and losses; empty if no price has moved."""
+    traded: Sequence[Section] = ()
+    """The table of the prices at which tokens have traded, and a remark on it."""
+    trades: ShownTrades | None = None
 
 
 EMPTY = LedgerMeasures((), (), (), 0)
@@ -88,7 +93,8 @@ def read_ledger_measures(
             rows = list(chain.rows("balances"))
             units = _units(scenario, chain)
             state, by_day = source.state, history_in(source)
-            programme = stored_programme(chain, state, (), by_day) if state else None
+            programme = stored_programme(chain, state, (), by_day, source.trades) if state else None
+            trades = read_trades(source)
             listed = state.entries(ACCOUNT).values() if state else ()
             owners = {account.id: account.owner for account in listed}
     except Unreadable:
@@ -99,6 +105,12 @@ def read_ledger_measures(
         if len(programme.cap_peak.daily_ppm) > 1:
             cap_use = by_day.cap_use
         programme = replace(programme, cap_peak=replace(programme.cap_peak, daily_ppm=()))
+    traded = []
+    if programme and trades:  # The report has a section of its own for them.
+        traded = traded_prices_sections(programme, None, with_charts=False)
+        programme = replace(
+            programme, tokens=tuple(replace(token, traded=()) for token in programme.tokens)
+        )
     series_ids = {token.id for token in programme.tokens} if programme else set()
     totals: dict[str, tuple[int, set[str]]] = {}
     for account, asset, _, minor in rows:
@@ -129,6 +141,8 @@ def read_ledger_measures(
         daily_value_cents=values.daily_cents if values else (),
         prices=[prices] if prices and prices.rows else (),
         gains=[gains_section(programme, None)] if programme and programme.gains else (),
+        traded=traded,
+        trades=trades,
     )
 
 

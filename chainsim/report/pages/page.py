@@ -38,6 +38,7 @@ from chainsim.report.pages.cap_chart import plot_cap_use
 from chainsim.report.pages.contract_charts import plot_contract_figures
 from chainsim.report.pages.explorer import Explorer, explorer_of
 from chainsim.report.pages.money import money_table
+from chainsim.report.pages.trades import plot_trades
 from chainsim.report.replay.observed import Observed
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.outcome.alarms import holdings
@@ -122,6 +123,7 @@ def page(observed: Observed) -> str:
         "cap": plot_cap_use(measures.cap_use, measures.daily_value_cents)
         if measures.cap_use
         else None,
+        "trades": plot_trades(measures.trades, summary),
         "contracts": plot_contract_figures(summary),
         "waits": charts.waits(observed) if has_timeline else None,
         "stages": load_charts.stages(observed),

@@ -256,6 +256,7 @@ class Readings(GivesHints):
         from chainsim.chain.browse.programme import stored_programme
         from chainsim.chain.browse.programme_history import ProgrammeHistory
         from chainsim.chain.browse.programme_screen import programme_screen
+        from chainsim.chain.browse.trades import stored_trades
         from chainsim.chain.state import LedgerState
         from chainsim.chain.writer import database_in_memory
         from chainsim.support.text.moments import clock_of
@@ -274,7 +275,9 @@ class Readings(GivesHints):
                     stated_prices(simulation.scenario),
                 )
                 by_day = ProgrammeHistory(database, state, date_at, now_us, stated)
-            programme = stored_programme(database, state, (), by_day)
+            programme = stored_programme(
+                database, state, (), by_day, stored_trades(database, state)
+            )
         programme.draw_with(lambda _, limit: programme_screen(programme, limit))
         return programme
 

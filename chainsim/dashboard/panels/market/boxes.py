@@ -9,6 +9,7 @@ from bisect import bisect_right
 from collections.abc import Sequence
 from decimal import Decimal
 from itertools import groupby
+from operator import itemgetter
 from typing import Final, NamedTuple
 
 from rich.cells import cell_len
@@ -23,6 +24,7 @@ COUNT_CELLS: Final = len("↓ 1,000 more ")
 MIN_CHART_RANGE: Final = Decimal("0.02")
 """The share of its largest value that a chart's height stands for at least, so that a tiny change
 doesn't look like a crash."""
+_TIME: Final = itemgetter(0)
 
 
 class Contents(NamedTuple):
@@ -179,9 +181,10 @@ def _name_rows(name: Row, width: int) -> Rows:
 def small_chart(history: Sequence[tuple[int, Decimal | None]], until_us: int, width: int) -> Row:
     """One row of bars for a value from time 0 to ``until_us``. ``history`` has the time of each
     change with the new value, which is None while there is none."""
-    times_us = [at_us for at_us, _ in history]
     # Each bar has the value at its right edge, and the last one the latest value.
-    counts = [bisect_right(times_us, until_us * edge // width) for edge in range(1, width)]
+    counts = [
+        bisect_right(history, until_us * edge // width, key=_TIME) for edge in range(1, width)
+    ]
     steps = [
         (history[count - 1][1] if count else None, len(list(same)))
         for count, same in groupby([*counts, len(history)])

@@ -1,5 +1,7 @@
 """The market view's box of tokens: each bond's or commodity's price, market value and price chart.
 
+That price is the official one. A token that has traded gets a second row for its trades.
+
 The *cap* limits the value of all tokens at their issue prices. A commodity token is *backed* by the
 stock that a vault reports.
 """
@@ -10,12 +12,13 @@ from typing import Final
 from rich.cells import cell_len
 
 from chainsim.chain.browse.token_values import total_value
+from chainsim.chain.browse.trades import TradedPrices
 from chainsim.dashboard.model.market.prices import Listing
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.market import boxes
 from chainsim.dashboard.panels.market.boxes import Column, Contents, Rows, paragraph
 from chainsim.dashboard.panels.programme import cap_gauge, licences, limits, token_troubles
-from chainsim.dashboard.panels.rows import row, span
+from chainsim.dashboard.panels.rows import length_of, row, span, spread
 from chainsim.dashboard.sentences.wording import short_amount, short_price, whole_amount
 
 CHART_CELLS: Final = range(7, 31)
@@ -50,7 +53,9 @@ def prices(scene: Scene, width: int, height: int) -> Rows:
         for token, trouble in zip(tokens, troubles, strict=True)
     ]
     headings, entries = boxes.table(names, columns, width, charts)
-    for entry, trouble in zip(entries, troubles, strict=True):
+    for entry, token, trouble in zip(entries, tokens, troubles, strict=True):
+        if token.traded:
+            entry.extend(_traded_rows(scene, token.traded[0], width, chart_cells))
         entry.extend(paragraph(trouble, "warn", width, 3))
     label = " price so far " if chart_cells > len("price so far") else " chart "
     headings += row(span("─" * (chart_cells + 1 - len(label)), "rule"), span(label, "head"))
@@ -67,20 +72,40 @@ def prices(scene: Scene, width: int, height: int) -> Rows:
     return boxes.box("tokens", contents, width, height, scene.page)
 
 
+def _traded_rows(scene: Scene, traded: TradedPrices, width: int, chart_cells: int) -> Rows:
+    """A token's last trade and, below the chart of its official price, that of its trades."""
+    series, currency = traded.last.quantity.asset, traded.last.cash.asset
+    history = scene.register.trades.history(series, currency)
+    chart = row(" ", *boxes.small_chart(history, scene.prices.until_us, chart_cells), " ")
+    last = row(span("   last trade ", "dim"), span(short_price(traded.last.price), "strong"))
+    terms = scene.register.series[series]
+    if terms.metal or currency != terms.currency:
+        last += row(span(f" {currency}", "strong"))
+    extremes = f", {short_price(traded.low)} to {short_price(traded.high)}"
+    texts = [f"{extremes} in {traded.count:,} trades", extremes] if traded.count > 1 else []
+    for text in (*texts, ""):
+        line = last + row(span(text, "dim"))
+        if length_of(line + chart) <= width:
+            return [spread(line, chart, width)]
+    return paragraph("".join(text for text, _ in last).strip(), "", width, 3)
+
+
 def _columns(scene: Scene, listings: list[Listing]) -> tuple[list[Column], list[Column]]:
     """The columns of price and value, and those that a wide box has between them."""
     units = scene.model.subjects.units
-    quoted, values, changes, quantities, yields = [], [], [], [], []
+    quoted, values, changes, quantities, yields, dollars = [], [], [], [], [], []
     for token, worth, first_price in listings:
         quoted.append("-" if token.price is None else short_price(token.price))
         if worth and token.price_currency not in (None, worth[0]):
             quoted[-1] += f" {token.price_currency}"
         values.append(whole_amount(worth[1], worth[0], units) if worth else "unknown")
+        dollars.append(short_price(token.usd_price) if token.usd_price else "")
         changes.append(_change(first_price, token.price))
         quantities.append(whole_amount(token.quantity.minor, token.quantity.asset, units))
         yields.append("" if token.yield_percent is None else f"{token.yield_percent:,.2f} %")
     main = [Column("price", quoted, "strong"), Column("value", values)]
     further = [
+        Column("in USD", dollars),
         Column("change", changes, "warn"),
         Column("yield", yields, "dim"),
         Column("outstanding", quantities, "dim"),
