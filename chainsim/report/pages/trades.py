@@ -64,13 +64,13 @@ def read_trades(source: Source) -> ShownTrades | None:
     for trade in trades:
         markets[trade.quantity.asset, trade.cash.asset].append(trade)
     busiest = sorted(markets.items(), key=lambda market: -len(market[1]))[:MAX_CHARTS]
-    charts = [TradeChart(*market, _thinned(own), len(own)) for market, own in busiest]
+    charts = [TradeChart(*market, thinned(own), len(own)) for market, own in busiest]
     drawn = [trade for chart in charts for trade in chart.trades]
     official = _official_prices(source, drawn)
     return ShownTrades(_listing(source, trades), charts, len(markets) - len(charts), official)
 
 
-def _thinned(trades: Sequence[SettledTrade]) -> Sequence[SettledTrade]:
+def thinned(trades: Sequence[SettledTrade]) -> Sequence[SettledTrade]:
     """At most about ``MAX_POINTS`` of a market's trades, in order. Each stretch of trades keeps its
     cheapest and its dearest, so that no outlier is lost, and the last trade stays too."""
     if len(trades) <= MAX_POINTS:

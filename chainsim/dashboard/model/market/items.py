@@ -81,8 +81,10 @@ def items_of_rows(
     groups: dict[object, list[Movement]] = defaultdict(list)
     for number, row in enumerate(rows):
         # ``COLUMN_OF`` contains the outcomes that count as settlements, such as on time or failed.
+        # An attacker's payment is no settlement, but it did move money.
+        is_listed = row.outcome in COLUMN_OF or row.outcome == "unplanned"
         is_listed_ahead = row.plan.step is not None or row.kind == "debt"
-        if row.outcome in COLUMN_OF or (is_listed_ahead and _is_ahead(row)):
+        if is_listed or (is_listed_ahead and _is_ahead(row)):
             subject = row.kind, row.series, row.reference, row.outcome, row.ending
             groups[subject if row.kind in COLLECTIVE else number].append(row)
     for group in groups.values():

@@ -1,7 +1,7 @@
 """Reads the state of the market for a frame of the dashboard.
 
 It sorts *items* (payments, trades, and planned transactions or *steps* such as bids) into those
-that have ended, wait too long, are under way or are upcoming. A finished payment is judged only
+that have ended, wait too long, are under way or are upcoming. A finished deal is judged only
 once, so the cost of a frame doesn't grow with the length of the run.
 """
 
@@ -31,7 +31,7 @@ from scenarios.plan.order import body_of
 
 MAX_NAME_LENGTH: Final = 40
 KEPT: Final = 100
-"""The number of finished payments that are kept for display."""
+"""The number of finished items that are kept for display."""
 
 Freeze = Literal["account", "amount"]
 """Whether a freeze covers whole accounts, or only an amount in them."""
@@ -131,7 +131,7 @@ class MarketReader:
         return self._market
 
     def tables(self) -> Tables:
-        """Returns the run's current result tables, reusing the rows of finished payments."""
+        """Returns the run's current result tables, reusing the rows of finished deals."""
         now_us, table = self._run.now_us, self.for_frame().table
         rows = [*self._table.finished, *table.rows]
         return Tables(
@@ -144,11 +144,16 @@ class MarketReader:
         run, suite, now_us = self._run, self._run.simulation.suite, self._run.now_us
         assert suite.audit is not None
         suite.catch_up()
-        finished_rows, table, steps, money = self._update()
+        finished_rows, table, steps, money, retired = self._update()
         self._note_delays((*finished_rows, *table.rows))
         finished = list(items_of_rows(finished_rows, steps, self._valuation))
         items = list(items_of_rows(table.rows, steps, self._valuation))
-        items += items_of_steps(steps, (*finished, *items), now_us - table.normal_wait.at(now_us))
+        overdue_before_us = now_us - table.normal_wait.at(now_us)
+        for item in items_of_steps(steps, (*finished, *items), overdue_before_us):
+            if item.step is None or item.step.step not in retired:
+                items.append(item)
+            elif not item.prepares_trade:
+                finished.append(item)
         self._finished.extend(sorted(finished, key=attrgetter("ended_us")))
         ended, held, under_way, upcoming = [], [], [], []
         for item in items:
@@ -168,7 +173,7 @@ class MarketReader:
         blocked = [*self._blocked, *blocked_rows(items if run.over else ended, table)]
         shown = [*self._finished, *(item for item in ended if not item.is_routine)]
         return Market(
-            ended=sorted(shown, key=attrgetter("ended_us"), reverse=True),
+            ended=_newest_first(shown),
             held=sorted(held, key=lambda item: (not item.is_overdue, -item.worth)),
             under_way=sorted(under_way, key=lambda item: -item.worth),
             upcoming=sorted(upcoming, key=lambda item: (item.planned_us is None, item.planned_us)),
@@ -208,6 +213,14 @@ class MarketReader:
             if is_real or row.is_owed:
                 self._is_late |= row.outcome == "late"
                 self._is_delayed |= row.is_delayed
+
+
+def _newest_first(items: list[Item]) -> list[Item]:
+    """Sorts items that have ended, given in the order of execution. Of those that ended in one
+    block, the ones that moved value come first."""
+    with_value = [item for item in reversed(items) if item.rows]
+    others = [item for item in reversed(items) if not item.rows]
+    return sorted(with_value + others, key=attrgetter("ended_us"), reverse=True)
 
 
 def _extended_until_us(table: SettlementTable) -> int | None:

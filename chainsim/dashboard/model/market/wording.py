@@ -133,6 +133,8 @@ def result(market: Market, item: Item) -> tuple[str, str]:
             f"{OUTCOME_LABELS[row.outcome]}{payers}: {REFUSALS.get(row.reason, row.reason)}",
             "bad",
         )
+    if row.outcome == "unplanned":
+        return "sent by an attacker", "warn"
     if row.outcome == "late":
         return f"settled {long_duration(row.lateness.us)} late", "warn"
     if row.due.overtime:

@@ -178,9 +178,15 @@ def _name_rows(name: Row, width: int) -> Rows:
     return [row(mark, *first), *(row(" ", *line) for line in rest)]
 
 
-def small_chart(history: Sequence[tuple[int, Decimal | None]], until_us: int, width: int) -> Row:
+def small_chart(
+    history: Sequence[tuple[int, Decimal | None]],
+    until_us: int,
+    width: int,
+    min_range: Decimal = MIN_CHART_RANGE,
+) -> Row:
     """One row of bars for a value from time 0 to ``until_us``. ``history`` has the time of each
-    change with the new value, which is None while there is none."""
+    change with the new value, which is None while there is none. For ``min_range``, see
+    ``MIN_CHART_RANGE``."""
     # Each bar has the value at its right edge, and the last one the latest value.
     counts = [
         bisect_right(history, until_us * edge // width, key=_TIME) for edge in range(1, width)
@@ -191,7 +197,7 @@ def small_chart(history: Sequence[tuple[int, Decimal | None]], until_us: int, wi
     ]
     known = [value for value, _ in steps if value is not None] or [Decimal(0)]
     low, high = min(known), max(known)
-    height = max(high - low, max(high, -low) * MIN_CHART_RANGE) or 1
+    height = max(high - low, max(high, -low) * min_range) or 1
     floor = (low + high - height) / 2 if high or low else low
     bars = []
     for value, cells in steps:

@@ -22,6 +22,8 @@ from chainsim.dashboard.panels.rows import length_of, row, span, spread
 from chainsim.dashboard.sentences.wording import short_amount, short_price, whole_amount
 
 CHART_CELLS: Final = range(7, 31)
+MIN_TRADED_RANGE: Final = Decimal("0.001")
+"""Traded prices differ by basis points, which the usual scale of a chart would flatten."""
 NAME_CELLS: Final = 32
 """A longer name gets a row of its own before it displaces a column."""
 
@@ -76,7 +78,8 @@ def _traded_rows(scene: Scene, traded: TradedPrices, width: int, chart_cells: in
     """A token's last trade and, below the chart of its official price, that of its trades."""
     series, currency = traded.last.quantity.asset, traded.last.cash.asset
     history = scene.register.trades.history(series, currency)
-    chart = row(" ", *boxes.small_chart(history, scene.prices.until_us, chart_cells), " ")
+    bars = boxes.small_chart(history, scene.prices.until_us, chart_cells, MIN_TRADED_RANGE)
+    chart = row(" ", *bars, " ")
     last = row(span("   last trade ", "dim"), span(short_price(traded.last.price), "strong"))
     terms = scene.register.series[series]
     if terms.metal or currency != terms.currency:

@@ -3,13 +3,15 @@
 The table has a row (``Movement``) for each payment, trade and so on. It is derived from the *plan*,
 the list of all planned transactions (*steps*), and from what the ledger did with them.
 
-Rebuilding the whole table for each frame would be slow. A payment that has ended on the ledger is
-*finished*: it never changes, so it is added to the totals once and then left out. One read
-therefore costs only as much as the open payments and the steps that are no payments, such as bids.
+Rebuilding the whole table for each frame would be slow. So the steps of a *deal* (a payment, a
+trade or a call of a contract) are taken in only shortly before it is due. A row that can no longer
+change is *finished*: it is added to the totals once, and then left out together with its steps. One
+read therefore costs only as much as the open deals and the other steps, such as bids.
 """
 
 from bisect import bisect_right
-from collections.abc import Iterable, Mapping
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence, Set
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -24,9 +26,13 @@ from chainsim.results.tables.settlements.table import SettlementLog, SettlementT
 from chainsim.results.values.money.obligations import Obligations, Timing
 from chainsim.results.values.money.totals import COLUMNS, Line, Part, Settlements
 from chainsim.results.values.spans import Spans
+from nodes.ledger.outcomes.deals import types_of
+from scenarios.plan.order import body_of
 
 LOOK_AHEAD: Final = 20
-"""The number of upcoming payments that get a row before they are due."""
+"""The number of upcoming deals that are taken in before they are due."""
+_SINGLE_STEP_DEALS: Final = frozenset((*PAYMENTS, "CONTRACT_CALL"))
+_TRADE_STEPS: Final = frozenset(types_of("trade"))
 _PARTS: Final[tuple[Part, ...]] = (*COLUMNS, "delayed", "cash_supply", "late_cash_supply")
 """The sums in a ``Line``, which holds the totals of one asset."""
 
@@ -35,13 +41,15 @@ class Update(NamedTuple):
     """The result of one read of a running table."""
 
     finished: list[Movement]
-    """The payments that have ended since the last read. No later read has them."""
+    """The rows that have finished since the last read. No later read has them."""
     table: SettlementTable
     """The remaining rows."""
     steps: Mapping[int, RequestRow]
     """The steps behind these rows, and the steps that move no value, by position in the plan."""
     money: Settlements
     """The totals by asset of the whole run so far, without details."""
+    retired: Set[int] = frozenset()
+    """The positions of the ``steps`` that no later read has."""
 
 
 class RunningTable:
@@ -53,23 +61,28 @@ class RunningTable:
         self._log: Final = log
         self._requests: Final = requests
         steps = requests.planned
-        self._payments: Final = [n for n, step in enumerate(steps) if step.type in PAYMENTS]
+        self._trades: Final = _steps_by_trade(steps)
+        alone = [[n] for n, step in enumerate(steps) if step.type in _SINGLE_STEP_DEALS]
+        self._deals: Final = sorted([*alone, *self._trades.values()])
+        """The positions in the plan of each deal's steps, in the order of the first ones."""
         self._verbs: Final = [n for n, step in enumerate(steps) if step.plan and step.plan.verb]
         """The positions of the steps that belong to a *verb*, an action of several steps."""
         self._admitted = 0
-        """How many of ``_payments`` have been taken into the table."""
-        self._current: Final = set(range(len(steps))).difference(self._payments)
+        """How many of ``_deals`` have been taken into the table."""
+        self._current: Final = set(range(len(steps))).difference(*self._deals)
         """The positions in the plan of the steps that a read must look at."""
         self._ended: list[Movement] = []
-        """The rows that have ended on the ledger, except for finished payments."""
+        """The rows that have ended on the ledger, except for finished ones."""
         self._seen: Final = [0] * len(settlements.ended)
         """For each list in ``settlements.ended``, how many of its rows have been taken in."""
         self.finished: Final[list[Movement]] = []
-        """All finished payments."""
+        """All finished rows."""
         self._totals: tuple[Line, ...] = ()
-        """The totals of the finished payments."""
+        """The totals of the finished rows."""
+        self._exchanges: dict[Part, int] = {}
+        """The trades of one currency for another among them."""
         self._without_deadline = 0
-        """The number of finished payments that had no deadline."""
+        """The number of finished rows that had no deadline."""
 
     def read(self, now_us: int) -> Update:
         """Reads the table at the present time. The checks' audit of the ledger must have processed
@@ -91,15 +104,17 @@ class RunningTable:
             end_us=now_us,
         )
         table = self._settlements.read(requests, is_idle=False, ended=self._ended)
-        # Move the payments that have just finished out of the table, and into the totals.
-        finished = [row for row in table.rows if _is_finished(row)]
+        # Move the rows that have just finished out of the table, and into the totals.
+        finished, remaining = self._split_rows(table.rows, steps)
         digests = {row.opened_by for row in finished}
         self._ended = [row for row in self._ended if row.opened_by not in digests]
-        self._current.difference_update(row.plan.origin.step for row in finished if row.plan.origin)
+        retired = self._finished_steps(finished, remaining, steps)
+        self._current.difference_update(retired)
         newly = summarise_settlements(replace(table, rows=finished), with_parties=False)
         self.finished.extend(finished)
         self._totals = _sum_lines_by_asset((*self._totals, *newly.totals))
-        table = replace(table, rows=[row for row in table.rows if row.opened_by not in digests])
+        self._exchanges = _sum_counts(self._exchanges, newly.exchanges)
+        table = replace(table, rows=remaining)
         rest = summarise_settlements(table, with_parties=False)
         self._without_deadline += newly.details.without_deadline
         timing = Timing(without_deadline=self._without_deadline + rest.details.without_deadline)
@@ -108,16 +123,60 @@ class RunningTable:
             totals=_sum_lines_by_asset((*self._totals, *rest.totals)),
             details=Obligations(decimals=rest.details.decimals, timing=timing),
             units=dict(table.units),
-            exchanges=rest.exchanges,
+            exchanges=_sum_counts(self._exchanges, rest.exchanges),
             credit=rest.credit,
         )
-        return Update(finished, table, steps, money)
+        return Update(finished, table, steps, money, retired)
+
+    def _split_rows(
+        self, rows: Sequence[Movement], steps: Mapping[int, RequestRow]
+    ) -> tuple[list[Movement], list[Movement]]:
+        """Returns the finished rows, and the others. The rows of one request finish together."""
+        unfinished = {row.opened_by for row in rows if not self._is_final(row, steps)}
+        return (
+            [row for row in rows if row.opened_by not in unfinished],
+            [row for row in rows if row.opened_by in unfinished],
+        )
+
+    def _is_final(self, row: Movement, steps: Mapping[int, RequestRow]) -> bool:
+        """Whether a row belongs to a deal that the ledger accepted, and can no longer change. A
+        refused deal may be sent again, and later steps may explain why a trade failed."""
+        if not (row.ending and row.opened_by) or row.is_declared:
+            return False
+        if row.is_of_contract:
+            return True
+        if row.kind == "trade":
+            positions = self._trades.get(row.reference, ())
+            is_done = all(n in steps and steps[n].succeeded for n in positions)
+            return is_done and row.settled_us is not None
+        return row.plan.origin is not None and row.plan.origin.type in PAYMENTS
+
+    def _finished_steps(
+        self,
+        finished: Iterable[Movement],
+        remaining: Iterable[Movement],
+        steps: Mapping[int, RequestRow],
+    ) -> set[int]:
+        """The positions of the steps that no later read needs."""
+        positions: set[int] = set()
+        for row in finished:
+            origin = row.plan.origin
+            if row.is_of_contract or origin is None or origin.step is None:
+                continue
+            positions.update(self._trades[row.reference] if row.kind == "trade" else (origin.step,))
+        calls = [n for n in steps if steps[n].type == "CONTRACT_CALL" and steps[n].succeeded]
+        if calls:
+            # A call stays while a debt that it opened or paid does, or if it declared a payment.
+            needed = {digest for row in remaining for digest in (row.opened_by, row.paid_by)}
+            needed.update(self._settlements.register.declarations.values())
+            positions.update(n for n in calls if steps[n].digest not in needed)
+        return positions
 
     def _admit_rows(self, now_us: int) -> None:
-        """Takes in the payments that are due or next, and the rows that have just ended."""
+        """Takes in the deals that are due or next, and the rows that have just ended."""
         steps = self._requests.planned
-        due = bisect_right(self._payments, now_us, key=lambda position: steps[position].due_us)
-        self._current.update(self._payments[self._admitted : due + LOOK_AHEAD])
+        due = bisect_right(self._deals, now_us, key=lambda deal: steps[deal[0]].due_us)
+        self._current.update(*self._deals[self._admitted : due + LOOK_AHEAD])
         self._admitted = due + LOOK_AHEAD
         for number, rows in enumerate(self._settlements.ended):
             self._ended += rows[self._seen[number] :]
@@ -135,11 +194,17 @@ class RunningTable:
         return planned
 
 
-def _is_finished(row: Movement) -> bool:
-    """Whether a row is a planned payment that the ledger accepted, and that has ended. A refused
-    payment isn't finished, because it may be sent again."""
-    origin = row.plan.origin
-    return bool(row.ending and row.opened_by and origin and origin.type in PAYMENTS)
+def _steps_by_trade(steps: Sequence[RequestRow]) -> dict[str, list[int]]:
+    """Maps the id of each planned trade to the positions of its steps."""
+    trades: dict[str, list[int]] = {}
+    for position, step in enumerate(steps):
+        if step.type in _TRADE_STEPS and step.plan:
+            trades.setdefault(getattr(body_of(step.plan), "id", ""), []).append(position)
+    return trades
+
+
+def _sum_counts(first: dict[Part, int], second: Mapping[Part, int]) -> dict[Part, int]:
+    return dict(Counter(first) + Counter(second)) if second else first
 
 
 def _sum_lines_by_asset(lines: Iterable[Line]) -> tuple[Line, ...]:
