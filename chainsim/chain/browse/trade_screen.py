@@ -14,7 +14,7 @@ from chainsim.chain.browse.value_screen import official_price_text, price_text
 from chainsim.chain.browse.wording import cut, link
 
 BARS: Final = "▁▂▃▄▅▆▇█"
-REMARK: Final = "Trades don't move the official price. Unlike it, theirs include accrued interest."
+REMARK: Final = "Traded prices include accrued interest, and don't move the official ones."
 
 type Traded = Sequence[tuple[TradedPrices, TokenValue | None]]
 """The traded prices of some tokens, each with its token's official value if that is known."""

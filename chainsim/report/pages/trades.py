@@ -116,11 +116,12 @@ def _listing(source: Source, trades: Sequence[SettledTrade]) -> Section:
     latest = trades[-MAX_LISTED:]
     columns = ("block", "block time", ">price", ">quantity", ">paid", "seller", "buyer")
     has_contracts = any(trade.contract for trade in latest)
+    is_one_day = source.date(0) == source.date(source.end_us)
     rows: list[TableRow] = []
     for trade in reversed(latest):
         row: TableRow = (
             link(trade.height, "block"),
-            when(source, trade.time_us),
+            source.moment(trade.time_us)[1] if is_one_day else when(source, trade.time_us),
             price_text(trade.price),
             money(source, trade.quantity),
             money(source, trade.cash),

@@ -142,7 +142,9 @@ def test_prices_and_values_are_those_of_the_stored_programme_also_after_a_rewind
     assert [listing.token for listing in listings] == stored.values
     assert [listing.first_price for listing in listings] == [1_120_000, 100]
     gold, bond, total, _ = box(screen(app, 200, 60), "tokens")
-    assert re.fullmatch(r"GOLD 1,860,000.00 PKR \+66.07 % 300,000 oz 1.80bn USD ▁.*▇", gold)
+    assert re.fullmatch(
+        r"GOLD 1,860,000.00 PKR 6,000.00 \+66.07 % 300,000 oz 1.80bn USD ▁.*▇", gold
+    )
     assert re.fullmatch(r"BOND 95.26 -4.74 % 14.00 % 218.40bn PKR 208.05bn PKR ▇+▁+", bond)
     assert total == "market value 2.47bn USD, above the cap"
     assert [party.id for party in scene.holders[:2]] == ["gulf-fund", "bank"]

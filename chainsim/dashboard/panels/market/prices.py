@@ -84,8 +84,9 @@ def _traded_rows(scene: Scene, traded: TradedPrices, width: int, chart_cells: in
     terms = scene.register.series[series]
     if terms.metal or currency != terms.currency:
         last += row(span(f" {currency}", "strong"))
-    extremes = f", {short_price(traded.low)} to {short_price(traded.high)}"
-    texts = [f"{extremes} in {traded.count:,} trades", extremes] if traded.count > 1 else []
+    low, high = short_price(traded.low), short_price(traded.high)
+    extremes = "" if low == high else f", {low} to {high}"
+    texts = [f"{extremes} in {traded.count:,} trades", extremes] if extremes else []
     for text in (*texts, ""):
         line = last + row(span(text, "dim"))
         if length_of(line + chart) <= width:

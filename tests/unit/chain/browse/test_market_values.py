@@ -97,6 +97,13 @@ def test_an_opening_price_in_dollars_stays_in_dollars(change, usd, tmp_path):
     assert saved["genesis"]["series"][1]["price"] == "1250 USD"
 
 
+def test_a_converted_price_has_four_decimals_and_the_dollar_price_beside_it():
+    steps = {"fix": "GOLD", "price": "3630.5103 USD"}, {"fix": "EUR", "per_usd": 0.9137}
+    chain = chainsim.run(market_with_gold_in_dollars(*steps)).chain
+    assert chain.holders("GOLD").value.price == Decimal("3317.19726111")
+    assert "3,317.1973 EUR (3,630.5103 USD)" in repr(chain.programme())
+
+
 # Old version: rules 12 must refuse a price that they can't store.
 def test_an_opening_price_in_dollars_needs_a_rate_and_current_rules():
     with pytest.raises(chainsim.Refused, match="EUR has no rate against USD yet"):

@@ -79,7 +79,9 @@ def test_the_unused_cap_can_be_issued_and_no_cent_more(run, excess, codes, left)
 
 def test_the_report_has_the_programme_in_place_of_its_totals_of_series(run):
     measures = ledger.read_ledger_measures(run.folder, run.scenario, run.summary)
-    assert measures.programme == run.chain.programme().screen(None).sections
+    sections = run.chain.programme().screen(None).sections
+    assert [each for each in sections if each not in measures.traded] == measures.programme
+    assert all(each in sections for each in measures.traded)
     assert [asset for asset, _, _ in measures.totals] == ["USD"]
 
 
