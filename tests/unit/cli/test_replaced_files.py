@@ -2,6 +2,7 @@
 
 import shutil
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,7 @@ from matplotlib.figure import Figure
 from xlsxwriter import Workbook
 
 import chainsim as api
+from chainsim.benchmark import runner
 from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.testing import cluster
 from scenarios.loader import load_text
@@ -41,7 +43,10 @@ def run(tmp_path_factory):
 
 
 @pytest.mark.parametrize("command", OUTPUTS)
-def test_output_replaces_an_empty_file_and_itself_but_not_the_users(chainsim, run, small, command):
+def test_output_replaces_an_empty_file_and_itself_but_not_the_users(
+    chainsim, monkeypatch, run, small, command
+):
+    monkeypatch.setattr(runner, "measured", cache(runner.measured))  # a benchmark takes seconds
     arguments = [word.format(run=run, small=small) for word in command.split()]
     file = Path(OUTPUTS[command])
     file.write_text("mine")

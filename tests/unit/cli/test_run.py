@@ -165,6 +165,7 @@ def test_out_option_sets_the_parent_of_the_run_folder(
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_summary_runs")
 def test_seed_and_overrides_are_saved_in_the_recorded_scenario(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
@@ -191,6 +192,7 @@ def test_failed_expectation_exits_1(chainsim: Chainsim, small: str, change: str,
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("liveness", "code"), [("recovers", 4), ("stalls", 0), ("ignore", 0)])
+@pytest.mark.usefixtures("without_summary_runs")
 def test_stall_exits_4_unless_expected_or_ignored(
     chainsim: Chainsim, tmp_path: Path, liveness: str, code: int
 ) -> None:

@@ -119,10 +119,10 @@ def within(modules: list[str], packages: tuple[str, ...]) -> list[str]:
 
 @pytest.mark.parametrize("command", UNWANTED)
 def test_an_everyday_command_imports_only_what_it_needs(
-    process: Chainsim, tmp_path: Path, small: str, command: str
+    chainsim: Chainsim, tmp_path: Path, small: str, command: str
 ) -> None:
     if "@last" in command:
-        assert process("run", small).returncode == 0
+        assert chainsim("run", small).returncode == 0
     arguments = [small if word == "SCENARIO" else word for word in command.split()]
     modules = modules_after("import chainsim.cli; chainsim.cli.main()", *arguments, folder=tmp_path)
     assert "chainsim.cli.entry" in modules

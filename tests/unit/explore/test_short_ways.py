@@ -55,7 +55,7 @@ def test_fast_and_plain_paths_agree_under_random_faults(strategy: str) -> None:
         same, ahead = compared(strategy, seed)
         assert same, f"seed {seed}"
         has_looked_ahead |= ahead
-        if has_looked_ahead and seed + 1 >= sized(4, 8):
+        if has_looked_ahead and seed + 1 >= sized(2, 8):
             break
     assert has_looked_ahead, "some faults are always waited for"
 

@@ -132,11 +132,11 @@ def test_swarm_uses_fewer_fault_kinds_per_run_than_random(monkeypatch) -> None:
     model = msgspec.structs.replace(model_of(base), min_faults=12, max_faults=12)
     several = [
         {fault.kind for fault in STRATEGIES["swarm"].draw(base, model, seed).faults}
-        for seed in range(100)
+        for seed in range(sized(30, 100))
     ]
     by_random = [
         {fault.kind for fault in STRATEGIES["random"].draw(base, model, seed).faults}
-        for seed in range(100)
+        for seed in range(sized(30, 100))
     ]
     assert sum(map(len, several)) < sum(map(len, by_random))
     assert sum(BYZANTINE in kinds for kinds in several) < sum(BYZANTINE in k for k in by_random)

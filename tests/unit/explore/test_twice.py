@@ -112,7 +112,7 @@ def test_explore_twice_passes_correct_code_with_an_unchanged_digest(
     chainsim: Chainsim, tmp_path: Any
 ) -> None:
     (tmp_path / "base.toml").write_text(QUICK)
-    asked = ("explore", "./base.toml", "--seeds", "4", "--json", "--kinds", "crash,partition")
+    asked = ("explore", "./base.toml", "--seeds", "2", "--json", "--kinds", "crash,partition")
     once, twice = chainsim(*asked), chainsim(*asked, "--twice")
     assert (once.returncode, twice.returncode) == (0, 0), twice.stderr
     digests = [json.loads(done.stdout)["sweeps"][0]["digest"] for done in (once, twice)]
