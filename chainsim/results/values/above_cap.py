@@ -25,5 +25,7 @@ class AboveCap(msgspec.Struct, frozen=True, kw_only=True):
     final_cents: int
     """The value at the end of the run."""
     causes: dict[str, int] = {}
-    """The tokens that caused it, the largest first. Each has the most US cents by which it was
-    worth more than the ledger counted while the cap was exceeded. Empty in release 0.20.0."""
+    """The US cents by which each token was worth more than the ledger counted at ``peak_us``, the
+    largest first; negative for a token that had fallen. Empty in release 0.20.0."""
+    currencies: dict[str, str] = {}
+    """The currency of each such token whose exchange rate alone explains most of that amount."""

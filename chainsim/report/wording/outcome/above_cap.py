@@ -1,11 +1,17 @@
 """Tells a run's summary that the tokens were worth more than the cap on issuance."""
 
+from typing import Final
+
+from chainsim.results.values.above_cap import AboveCap
 from chainsim.results.values.summary import RunSummary
-from chainsim.support.text.prose import first_few, format_times, join_with_and
+from chainsim.support.text.prose import format_times, join_with_and
 from chainsim.support.text.quantities import percent_up
 from chainsim.support.text.scales import spoken
 from nodes.ledger.conventions.currencies import USD
 from scenarios.tables.metrics import CAP_USED, MARKET_VALUE
+
+MAX_TOKENS: Final = 4
+"""The maximum length of the list of causes."""
 
 
 def above_cap_clause(summary: RunSummary) -> str:
@@ -41,8 +47,29 @@ def above_cap_clause(summary: RunSummary) -> str:
     if CAP_USED in figures:
         clause += f"; the ledger counted at most {figures[CAP_USED]}"
     if above.causes:
-        causes = [f"{id_} (up to {spoken(cents, USD)})" for id_, cents in above.causes.items()]
-        clause += (
-            f"; the value beyond the ledger's count came from {join_with_and(first_few(causes))}"
-        )
+        excess = spoken(sum(above.causes.values()), USD)
+        clause += f"; the peak was {excess} above the ledger's count: {_causes(above)}"
     return clause
+
+
+def _causes(above: AboveCap) -> str:
+    """Lists the tokens' shares in the peak's excess. The smallest are added up, so that the list
+    still gives the whole."""
+    by_size = sorted(above.causes, key=lambda token: -abs(above.causes[token]))
+    others = by_size[MAX_TOKENS - 1 :] if len(by_size) > MAX_TOKENS else []
+    parts = []
+    for token, cents in above.causes.items():
+        if token in others:
+            continue
+        words = f"{token} {_signed(cents)}"
+        if currency := above.currencies.get(token):
+            words += f" (mostly because {currency} {'rose' if cents > 0 else 'fell'})"
+        parts.append(words)
+    if others:
+        rest = sum(above.causes[token] for token in others)
+        parts.append(f"{len(others):,} other tokens {_signed(rest)}")
+    return join_with_and(parts)
+
+
+def _signed(cents: int) -> str:
+    return ("-" if cents < 0 else "+") + spoken(abs(cents), USD)

@@ -220,10 +220,8 @@ class ValueMeter:
     def __init__(self, books: Books, stated: Mapping[str, Decimal]) -> None:
         """``books`` is the checks' own copy of the ledger's state, before the first block."""
         self._books: Final = books
-        self._excess: Final = CapExcess(books)
-        self._values: Final = MarketValues(
-            books.genesis, stated, books.supply, self._excess.on_values
-        )
+        self._values: Final = MarketValues(books.genesis, stated, books.supply, self._on_values)
+        self._excess: Final = CapExcess(books, self._values.prices)
         self._block: ValuedBlock | None = None
         """The block whose receipts are being collected."""
         self._supply_changes: Final[list[Receipt]] = []
@@ -245,6 +243,9 @@ class ValueMeter:
         if receipt.minted:
             self._block.minted.extend(receipt.minted)
             self._supply_changes.append(receipt)
+
+    def _on_values(self, values: Mapping[str, int]) -> None:
+        self._excess.on_values(values)
 
     def _apply_block(self) -> None:
         if self._block is not None:
@@ -287,6 +288,7 @@ class ValueMeter:
             if is_above:
                 rises_us.append(from_us)
             fall_us = None if is_above else from_us
+        causes = self._excess.causes(self._values.cents_by_token())
         return AboveCap(
             cap_cents=cap_cents,
             from_us=rises_us[0],
@@ -296,5 +298,6 @@ class ValueMeter:
             last_from_us=rises_us[-1],
             until_us=fall_us,
             final_cents=totals[-1].cents,
-            causes=self._excess.causes(self._values.cents_by_token()),
+            causes=causes.excesses,
+            currencies=causes.currencies,
         )

@@ -84,18 +84,31 @@ def test_a_table_that_is_too_long_sums_up_the_smallest_countries():
     ]
 
 
-def test_each_breach_adds_its_cause_and_a_token_that_fell_is_none():
+def test_causes_are_those_of_the_peak_and_add_up_with_a_token_that_fell():
     steps = steps_on_tuesday(
         {"fix": "BOND", "price": 110},
         {"fix": "BOND", "price": 90},
         {"fix": "GOLD", "price": "1400 EUR"},
     )
-    causes = chainsim.run(market(steps=steps)).summary.highlights.above_cap.causes
-    assert list(causes.items()) == [("GOLD", 1000_00), ("BOND", 250_00)]
-    del steps[1]
-    assert chainsim.run(market(steps=steps)).summary.highlights.above_cap.causes == {
-        "GOLD": 1000_00
-    }
+    summary = chainsim.run(market(steps=steps)).summary
+    above = summary.highlights.above_cap
+    assert list(above.causes.items()) == [("GOLD", 1000_00), ("BOND", -250_00)]
+    assert (above.peak_cents, above.currencies) == (5750_00, {})
+
+    many = replace(above, causes={"A": 900, "B": 30, "C": 20, "D": -100, "E": -200})
+    summary = replace(summary, highlights=replace(summary.highlights, above_cap=many))
+    assert above_cap_clause(summary).endswith(
+        "the peak was 6.50 USD above the ledger's count: "
+        "A +9.00 USD, D -1.00 USD, E -2.00 USD and 2 other tokens +0.50 USD"
+    )
+
+
+def test_a_currency_is_named_only_where_its_rate_is_most_of_a_rise():
+    steps = steps_on_tuesday({"fix": "GOLD", "price": "2000 EUR"}, {"fix": "EUR", "per_usd": 0.64})
+    summary = chainsim.run(market(steps=steps)).summary
+    above = summary.highlights.above_cap
+    assert (above.causes, above.currencies) == ({"GOLD": 3750_00, "BOND": 625_00}, {"BOND": "EUR"})
+    assert above_cap_clause(summary).endswith("BOND +625.00 USD (mostly because EUR rose)")
 
 
 def test_an_issue_that_crosses_the_cap_blames_the_token_that_had_risen():
