@@ -72,7 +72,7 @@ def command(
     if len(set(folders)) < len(folders):
         output.note(f"The same run is given more than once: {', '.join(map(str, folders))}")
     if target is not None:
-        _write_html_page(compared, folders, target)
+        _write_html_page(compare(folders, labels, name_by_difference=True), folders, target)
     if as_json:
         output.write_json(_comparison_json(compared))
     else:
@@ -103,6 +103,7 @@ def _pointing_to_designs(arguments: tuple[str, ...]) -> Iterator[None]:
 
 def _write_html_page(compared: Comparison, folders: list[Path], target: Path) -> None:
     """Writes the HTML page. If the charts can't be drawn, the page says why."""
+    from chainsim.report.comparison.differences import run_display_names
     from chainsim.report.drawing.figure_files import svg
     from chainsim.report.exports.slides import charts, read_run
     from chainsim.report.pages.page import comparison
@@ -115,7 +116,9 @@ def _write_html_page(compared: Comparison, folders: list[Path], target: Path) ->
             drawn = [(chart.sentence, svg(chart.figure)) for chart in charts(runs)]
     except NoSummary as error:
         missing = str(error)
-    write_output(target, COMPARISON, comparison(compared, drawn, missing))
+    write_output(
+        target, COMPARISON, comparison(compared, run_display_names(folders), drawn, missing)
+    )
 
 
 def _comparison_json(compared: Comparison) -> dict[str, object]:

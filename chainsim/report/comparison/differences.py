@@ -21,8 +21,9 @@ import msgspec
 from chainsim.report.comparison import compared_amounts
 from chainsim.report.comparison.compared_figures import figure_change, number_change
 from chainsim.report.comparison.compared_money import Effect, comparable_harms, has_comparable_money
-from chainsim.report.comparison.compared_settings import ABSENT, align_documents
+from chainsim.report.comparison.compared_settings import ABSENT, align_documents, edits_of
 from chainsim.report.comparison.comparison_words import comparison_text, effect_of_change
+from chainsim.report.comparison.run_names import names_by_difference
 from chainsim.report.replay.observed import read_summary
 from chainsim.report.wording.network.fork import side
 from chainsim.report.wording.outcome.verdict import counted, counted_expectations
@@ -31,7 +32,7 @@ from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.variants.settings import Settings
 from chainsim.results.judging import remedy
 from chainsim.results.storage import run_folder
-from chainsim.results.values.money.totals import Line, TotalHarm
+from chainsim.results.values.money.totals import Line, Part, TotalHarm
 from chainsim.results.values.summary import RunSummary
 from chainsim.runs.replay import NOT_MILESTONES, Difference, milestones, record_text
 from chainsim.support.text.amounts import Units
@@ -49,6 +50,8 @@ MAIN_FIGURES: Final = (
     "transactions_open", "uptime_ppm", "longest_wait", "view_changes", "messages_sent",
 )  # fmt: skip
 """The figures of a short comparison, the most important first."""
+SERVICE_FIGURES: Final = ("uptime_ppm", "time_down", "longest_wait")
+"""The figures at the top of the page."""
 
 
 class ComparedRow(msgspec.Struct, frozen=True):
@@ -122,20 +125,36 @@ class Comparison(msgspec.Struct, frozen=True):
         return (*self.failures, *money, *figures)
 
     @property
+    def top_rows(self) -> tuple[ComparedRow, ...]:
+        """The rows with which the page begins, whether or not they differ."""
+        by_topic = {row.topic: row for row in self.rows}
+        figures = [by_topic[name] for name in SERVICE_FIGURES if name in by_topic]
+        return (*self.failures, *figures, *(row for row in self.rows if row.section == MONEY))
+
+    @property
     def equal(self) -> bool:
         return not self.differing and all(p.difference is None for p in self.partings)
 
 
-def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
-    """Compares run folders in the given order, named by ``labels``. Raises ``NoSummary``."""
+def compare(
+    folders: Sequence[Path], labels: Sequence[str] = (), *, name_by_difference: bool = False
+) -> Comparison:
+    """Compares run folders in the given order. Raises ``NoSummary``.
+
+    The runs are named by ``labels``, or else by their folders. ``name_by_difference`` prefers
+    names such as "with crash" to the folders.
+    """
     summaries = [read_summary(folder) for folder in folders]
-    names = tuple(labels) or run_display_names(folders)
     documents = align_documents([_scenario(folder) for folder in folders])
     # For each run's scenario: its fields as raw texts (``stated``), and as texts for people.
     stated = [dict(_flatten(document)) for document in documents]
     wordings = list(map(Settings, documents, (run.clock for run in summaries)))
     shown = map(compared_amounts.settings, (run.units for run in wordings), stated)
     settings = _rows("scenario", stated, list(shown))
+    changed = [(row.name, *row.values) for row in settings if not row.equal]
+    if name_by_difference and not labels:
+        labels = names_by_difference(summaries, documents, wordings, edits_of(changed))
+    names = tuple(labels) or run_display_names(folders)
     rows = [*_money_rows(summaries), *_figure_rows(summaries)]
     for section, values_of in SECTIONS.items():
         readable = [READABLE[section](run) for run in summaries] if section in READABLE else []
@@ -152,7 +171,6 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
     has_losses = any(run.money.count("failed") + run.money.count("late") for run in summaries)
     if compared.equal and not has_losses and not any(run.fork for run in summaries):
         return compared
-    changed = [(row.name, *row.values) for row in settings if not row.equal]
     effect = effect_of_change(summaries, changed)
     words = comparison_text(names, summaries, changed, wordings, effect)
     return msgspec.structs.replace(compared, words=words, effect=effect)
@@ -219,7 +237,8 @@ def _money_rows(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
     delays, urgent payments and intraday credit."""
     runs = [summary.money for summary in summaries] if has_comparable_money(summaries) else []
     lines = [{line.asset: line for line in money.totals} for money in runs]
-    for asset, (column, heading) in product(_keys(lines), wording.HEADINGS.items()):
+    headings: list[tuple[Part, str]] = [*wording.HEADINGS.items(), ("delayed", "delayed, not late")]
+    for asset, (column, heading) in product(_keys(lines), headings):
         parts = [by_asset.get(asset, Line(asset=asset)).shown(column) for by_asset in lines]
         if any(parts):
             texts = tuple(

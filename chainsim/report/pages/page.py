@@ -281,15 +281,22 @@ def _diagram_note(observed: Observed) -> str:
 
 
 def comparison(
-    compared: Comparison, charts: Sequence[tuple[str, str]] = (), missing: str = ""
+    compared: Comparison,
+    folders: Sequence[str],
+    charts: Sequence[tuple[str, str]] = (),
+    missing: str = "",
 ) -> str:
-    """Renders the page of ``chainsim compare``. ``charts`` are (caption, SVG) pairs; ``missing`` is
-    the reason if there are none."""
+    """Renders the page of ``chainsim compare``. ``folders`` name the runs' folders. ``charts`` are
+    (caption, SVG) pairs; ``missing`` is the reason if there are none."""
     return (
         environment()
         .get_template("comparison.html")
         .render(
             compared=compared,
+            runs=[
+                name if name == folder else f"{name} ({folder})"
+                for name, folder in zip(compared.runs, folders, strict=True)
+            ],
             sections=[
                 (name, [*rows]) for name, rows in groupby(compared.rows, attrgetter("section"))
             ],
