@@ -9,6 +9,7 @@ from typing import Final
 
 from chainsim.results.values.highlights import VerbBusiness
 from chainsim.results.values.money.obligations import Kind
+from chainsim.results.values.money.setbacks import Business
 from chainsim.support.text.quantities import plural
 from nodes.ledger import transactions as tx
 from scenarios.verbs.table import VERBS
@@ -39,6 +40,13 @@ def counted(count: int, noun: str) -> str:
     if count != 1:
         return plural(count, noun)
     return f"{'an' if noun[0] in 'aeiou' else 'a'} {noun}"
+
+
+def business_noun(business: Business) -> str:
+    """Returns the noun for a group of deals, such as ``auction``."""
+    if business.is_income:
+        return "income payment"
+    return NOUNS["auction" if business.is_auction else business.kind]
 
 
 def noun_of(types: Iterable[str]) -> str:

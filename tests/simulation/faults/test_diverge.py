@@ -156,7 +156,7 @@ def test_summary_tells_a_divergence_and_its_outage_apart_from_a_later_crash():
     crash = {"kind": "crash", "node": "v0", "at": "12s", "for": "1s"}
     summary = chainsim.run(market("pbft", ["v0"], crash)).summary
     text, (outage,) = told(summary), summary.service.outages()
-    assert "hit by a software bug, at 1 s; then stopped voting for the rest of the run |" in text
+    assert "at 1 s; then stopped voting for the rest of the run, leaving no spare vote |" in text
     assert "| v0 validator down, 12 s to 13 s |" in text
     assert f"At {summary.clock.time(outage.from_us)}, service stopped" in text
 

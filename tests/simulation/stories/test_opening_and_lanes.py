@@ -59,7 +59,11 @@ def test_shortfall_does_not_push_a_stop_out_of_the_opening(summary):
         ({"v1": (12, 20)}, [], "then v1 waited alone"),
         ({"v0": (12, 14), "v1": (15, 20)}, [], "then waited alone"),
         ({"v0": (12, 16), "v1": (14, 20)}, [14, 15], "then waited alone"),
-        ({"v0": (12, 14), "v1": (15, None)}, [], "then v1 stopped voting for the rest of the run"),
+        (
+            {"v0": (12, 14), "v1": (15, None)},
+            [],
+            "v1 stopped voting for the rest of the run, leaving no spare vote until a change of",
+        ),
     ],
 )
 def test_shared_lane_is_down_only_while_all_its_validators_are(

@@ -85,10 +85,11 @@ def late_auction():
 
 def test_late_money_is_described_with_its_delay_and_the_sale_among_it(late_auction):
     older = replace(late_auction, settlements=replace(late_auction.money, setbacks=UNSET))
-    for summary in (late_auction, older):
+    # Older summaries don't say whether a sale was an auction.
+    for summary, noun in ((late_auction, "an auction"), (older, "a sale")):
         assert (
             "7.98 trillion IDR missed the close and settled up to 40 min late "
-            "(a sale of FR and 2 transfers"
+            f"({noun} of FR and 2 transfers"
         ) in told(summary)
 
 

@@ -358,12 +358,12 @@ def _with_absence(summary: RunSummary, names: Names, clause: str) -> str:
         return clause
     lengths = set(map(long_duration, lost_us.values()))
     length = "up to " * (len(lengths) > 1) + long_duration(max(lost_us.values()))
-    if summary.service.down_us:  # ``lost_us`` excludes the outages of the whole network.
-        length = f"another {length}" if len(lengths) == 1 else f"{length} more"
     who = names.of(lost_us)
     if len(lost_us) == MAX_CLIENTS:  # The summary's list is full, so it may omit some clients.
         who = f"at least {MAX_CLIENTS} parties"
-    return f"for {length}, {who} had no service; {clause}"
+    # ``lost_us`` excludes the network's outages. Their sentence may come before or after this one.
+    when = " while the network was up" if summary.service.down_us else ""
+    return f"for {length}, {who} had no service{when}; {clause}"
 
 
 def _has_settled_all(summary: RunSummary) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.report.wording.business import CASH_ISSUE, NOUNS, counted, noun_of, verb_noun
+from chainsim.report.wording.business import CASH_ISSUE, business_noun, counted, noun_of, verb_noun
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.settlements.obligations import hours
 from chainsim.report.wording.story.facts import Story
@@ -82,7 +82,7 @@ def _counts_by_kind_text(story: Story, group: Sequence[Setback]) -> str:
     for setback in group:
         for business in setback.business:
             verb = verb_noun(story.verb_business, business.kind, business.series)
-            noun = verb or ("income payment" if business.is_income else NOUNS[business.kind])
+            noun = verb or business_noun(business)
             if verb and business.kind == "mint" and setback.asset not in story.money.units:
                 noun = CASH_ISSUE
             counts[noun] += business.count

@@ -133,7 +133,7 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
         if any(_has_site_switch(summary, period) for period in periods):
             when += " or until a site switch"
         if effects := _non_voting_periods(summary, periods):
-            when += f"; then {_non_voting_text(effects, _nodes_of(periods))}"
+            when += f"; then {_non_voting_text(summary, effects, _nodes_of(periods))}"
         lanes.append(Lane(fit_names(nodes, NAME_CELLS), what, when, periods))
 
     def severity(lane: Lane) -> tuple[bool, bool, int, bool, int]:
@@ -179,17 +179,29 @@ def _non_voting_periods(summary: RunSummary, periods: Sequence[FaultLine]) -> li
     return effects
 
 
-def _non_voting_text(effects: Sequence[Exclusion], nodes: set[str]) -> str:
+def _non_voting_text(summary: RunSummary, effects: Sequence[Exclusion], nodes: set[str]) -> str:
     """Says which of a lane's ``nodes`` did not vote after their fault. If some never voted again,
     it speaks only of those."""
     if lasting := [effect for effect in effects if effect.until_us is None]:
-        effects, state = lasting, "stopped voting for the rest of the run"
+        effects, state = lasting, f"stopped voting for the rest of the run, {_votes_left(summary)}"
     elif all(effect.why is Inability.ALONE for effect in effects):
         state = "waited alone for a new leader"
     else:
         state = "stopped voting"
     affected = list(dict.fromkeys(effect.node for effect in effects))
     return f"{fit_names(affected, NAME_CELLS)} {state}" if nodes.difference(affected) else state
+
+
+def _votes_left(summary: RunSummary) -> str:
+    """Says how many votes beyond a quorum the network had at the end of the run."""
+    voters, end_us = voters_of(summary), axis_end_us(summary)
+    spare = voters.spare_at(end_us)
+    if spare < 0:
+        return "leaving no quorum"
+    # ``spare`` includes the validators that wait alone, because a new leader brings them back.
+    waiting = len(voters.absent_at(end_us)) - len(voters.out_at(end_us))
+    votes = plural(spare - waiting, "spare vote") if spare > waiting else "no spare vote"
+    return f"leaving {votes}" + (" until a change of leader" if waiting else "")
 
 
 def _nodes_of(periods: Sequence[FaultLine]) -> set[str]:

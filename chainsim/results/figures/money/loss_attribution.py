@@ -346,17 +346,19 @@ def _lack(group: Sequence[Portion], code: str, table: SettlementTable) -> Lack |
 def _deal_totals(group: Sequence[Portion]) -> tuple[Business, ...]:
     """The number of deals and their value, by kind and series. All rows of one coupon or auction
     count as one deal."""
-    values = Counter[tuple[Kind, str, bool]]()
-    deals = defaultdict[tuple[Kind, str, bool], set[object]](set)
+    values = Counter[tuple[Kind, str, bool, bool]]()
+    deals = defaultdict[tuple[Kind, str, bool, bool], set[object]](set)
     for number, part in enumerate(group):
         row = part.row
-        key = row.kind, row.series, row.is_declared and row.kind == "coupon"
+        key = row.kind, row.series, row.is_declared and row.kind == "coupon", row.is_bid
         values[key] += part.value or 0
         deals[key].add(row.reference if row.kind in COLLECTIVE else number)
-    return tuple(
-        Business(kind, series, len(deals[kind, series, is_income]), value, is_income or UNSET)
-        for (kind, series, is_income), value in values.most_common()
-    )
+    totals = []
+    for key, value in values.most_common():
+        kind, series, is_income, is_bid = key
+        count = len(deals[key])
+        totals.append(Business(kind, series, count, value, is_income or UNSET, is_bid or UNSET))
+    return tuple(totals)
 
 
 def _top_parties(values: Counter[str]) -> Parties:

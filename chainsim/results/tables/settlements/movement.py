@@ -160,6 +160,8 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """Whether a user's contract made the movement. One request can make many of those."""
     is_declared: bool = False
     """Whether the contract of a series declared this coupon or redemption, in ``opened_by``."""
+    is_bid: bool = False
+    """Whether an allotment is for a bid in an auction, as opposed to an order in an offer."""
     is_urgent: bool = False
     """Whether this is a queued payment that goes before its payer's ordinary ones."""
     due: Due = Due()

@@ -46,6 +46,8 @@ class Business(msgspec.Struct, frozen=True):
     value: int
     is_income: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if these rows of the kind ``coupon`` are an income that a contract has declared."""
+    is_auction: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if these rows of the kind ``allotment`` are bids in auctions."""
 
 
 class Parties(msgspec.Struct, frozen=True):

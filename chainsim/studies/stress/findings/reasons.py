@@ -16,9 +16,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.report.wording.business import NOUNS, counted
+from chainsim.report.wording.business import business_noun, counted
 from chainsim.report.wording.settlements.grounds import ledger_reason
-from chainsim.results.values.money.obligations import Kind
 from chainsim.results.values.money.setbacks import Parties, Setback
 from chainsim.results.wording.changes import brief_cause, entry_failure
 from chainsim.studies.planning.money import Money
@@ -60,7 +59,7 @@ def describe_failure(setback: Setback, money: Money, *, is_brief: bool = False) 
     amount = money.spoken(setback.value, setback.asset)
     business = join_with_and(
         first_few(
-            counted(part.count, NOUNS[part.kind]) + (f" of {part.series}" if part.series else "")
+            counted(part.count, business_noun(part)) + (f" of {part.series}" if part.series else "")
             for part in setback.business
         )
     )
@@ -184,13 +183,13 @@ def _entry_failure_clause(setbacks: Sequence[Setback]) -> str:
 def main_business_clause(setbacks: Sequence[Setback]) -> str:
     """A clause on the kind of business and the security, such as coupons of one bond, that make up
     more than half of the affected value; "" if there is none."""
-    values = Counter[tuple[Kind, str]]()
+    values = Counter[tuple[str, str]]()
     for setback in setbacks:
         for business in setback.business:
-            values[business.kind, business.series] += business.value
+            values[business_noun(business), business.series] += business.value
     if len({setback.asset for setback in setbacks}) != 1 or not values:
         return ""
-    (kind, series), value = values.most_common(1)[0]
+    (noun, series), value = values.most_common(1)[0]
     if not series or 2 * value <= values.total():
         return ""
-    return f"most of the affected value is in {NOUNS[kind]}s of {series}"
+    return f"most of the affected value is in {noun}s of {series}"

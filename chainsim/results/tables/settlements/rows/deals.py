@@ -117,6 +117,7 @@ def allotment(series: Series, bid: tx.Bid | tx.BidReveal, face: int, cash: int |
         kind="allotment",
         series=series.id,
         reference=bid.auction,
+        is_bid=True,
         debtor=bid.cash_account,
         amounts={issuer: cash},
         currency=series.currency,
