@@ -1,11 +1,44 @@
-"""Values the differences in each party's holdings, to say who gained and who lost how much."""
+"""Values the differences in each party's holdings, to say who gained and who lost how much.
+
+The same rule serves attacks and all other faults. It counts what a party owes, too. Otherwise an
+issuer that failed to sell its bonds would seem to have lost the whole sum.
+"""
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
+from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.changes import Cost, Gain
+from chainsim.results.values.money.obligations import Kind
 from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.outcomes.current_prices import CurrentPrices
+
+
+def issuers_debts(
+    costs: Sequence[Cost], prices: CurrentPrices, owner: Callable[[str], str]
+) -> Iterator[Cost]:
+    """Yield the issuer's side of each difference in the holdings of a series. The sides cancel
+    out if tokens only changed hands. ``owner`` gives the party of an account."""
+    supply = Counter[str]()
+    for cost in costs:
+        supply[cost.asset] += cost.difference
+    for asset, difference in supply.items():
+        if (series := prices.series.get(asset)) and series.issuer_account:
+            yield Cost(party=owner(series.issuer_account), asset=asset, difference=-difference)
+
+
+def open_claims(table: SettlementTable, kind: Kind) -> Counter[tuple[str, str]]:
+    """What each (party, asset) is still owed in rows of this ``kind``, less what it owes.
+    A debt that is written off or forgiven no longer counts."""
+    claims = Counter[tuple[str, str]]()
+    for row in table.rows:
+        if row.kind != kind or row.ending or not row.is_binding:
+            continue
+        for account in row.amounts:
+            for leg in row.legs(account):
+                claims[table.owner(leg.source), leg.asset] -= leg.amount
+                claims[table.owner(leg.target), leg.asset] += leg.amount
+    return claims
 
 
 def gains(costs: Iterable[Cost], prices: CurrentPrices) -> list[Gain]:
@@ -14,10 +47,10 @@ def gains(costs: Iterable[Cost], prices: CurrentPrices) -> list[Gain]:
     Several currencies are added up in US dollars. An asset without a price or an exchange rate
     keeps a row of its own, so that nothing is left out.
     """
-    values = []
+    quantities = Counter[tuple[str, str]]()
     for cost in costs:
-        if cost.difference:
-            values.append(_in_cash(Gain(cost.party, cost.asset, cost.difference), prices))
+        quantities[cost.party, cost.asset] += cost.difference
+    values = [_in_cash(Gain(*holding, net), prices) for holding, net in quantities.items() if net]
     if len({value.asset for value in values}) > 1:
         values = [_in_dollars(value, prices) for value in values]
     totals = Counter[tuple[str, str]]()
@@ -27,7 +60,9 @@ def gains(costs: Iterable[Cost], prices: CurrentPrices) -> list[Gain]:
 
 
 def _in_cash(gain: Gain, prices: CurrentPrices) -> Gain:
-    cash = prices.value(gain.asset, abs(gain.amount)) if gain.asset in prices.series else None
+    if gain.asset not in prices.series:
+        return gain
+    cash = prices.value_with_interest(gain.asset, abs(gain.amount))
     return gain if cash is None else _revalued(gain, *cash)
 
 

@@ -56,10 +56,25 @@ class StepOutcome(NamedTuple):
     """Whether the ledger ended the deal by itself."""
     ledger_time: LedgerTime = LedgerTime()
     detail: str = ""
+    height: int | None = None
+    """The block of the outcome's receipt."""
 
     @property
     def succeeded(self) -> bool:
         return self.code in (OK, "settled")
+
+    def amounts(self) -> dict[str, int]:
+        """The minor units of each asset that the postings moved. An amount that only passed
+        through a balance counts once."""
+        net = Counter[BalanceKey]()
+        for posting in self.postings:
+            net[posting.account, posting.asset, posting.partition] += posting.delta
+        received, given = Counter[str](), Counter[str]()
+        for (_, asset, _), delta in net.items():
+            side = received if delta > 0 else given
+            side[asset] += abs(delta)
+        # An issue has no giver, and a redemption no receiver.
+        return dict(sorted((received | given).items()))
 
 
 class Outcomes:
@@ -114,6 +129,7 @@ class Outcomes:
                 at_us,
                 ledger_time=self._time,
                 detail=receipt.detail,
+                height=block.header.height,
             )
             request = None if receipt.index == receipts.SYSTEM_INDEX else requests[receipt.index]
             if receipt.code == OK and receipt.type in FATES:

@@ -12,7 +12,7 @@ from msgspec import UNSET
 from chainsim.checks.context import CheckContext
 from chainsim.results.comparison.baseline import Holding, Join
 from chainsim.results.comparison.causes import Causes
-from chainsim.results.comparison.gains import gains
+from chainsim.results.comparison.gains import gains, issuers_debts
 from chainsim.results.comparison.outcomes import Outcomes
 from chainsim.results.comparison.pairs import Pair
 from chainsim.results.values.changes import (
@@ -58,7 +58,11 @@ def compare(
         if undisturbed.moved[key] != disturbed.moved[key]
     ]
     costs = _costs(balances, join)
-    assets = {cost.asset for cost in costs} | {balance.asset for balance in balances}
+    receipts = tuple(_receipt(pair, cause) for pair, cause in differences[:MAX_ROWS])
+    net_gains = _net_gains(costs, join, prices)
+    assets = {row.asset for rows in (costs, balances, net_gains) for row in rows}
+    for receipt in receipts:
+        assets.update(receipt.undisturbed_amounts, receipt.disturbed_amounts)
     # In a race, two purchases competed for the last room under a limit on a security's holders,
     # and the faults changed which of them succeeded.
     races = [
@@ -72,8 +76,11 @@ def compare(
         if table.owner(winner.account) != table.owner(loser.account)
     ]
     is_arranged = any(fault.arranges_blocks() for fault in context.faults)
+    # Only its contract knows what an open debt is worth: the lender of a repo holds the bonds, but
+    # must return them. So there is no net figure then, except that an attack's takings always show.
+    has_gains = is_arranged or (bool(balances) and not join.has_other_debts)
     return Changes(
-        receipts=tuple(_receipt(pair, cause) for pair, cause in differences[:MAX_ROWS]),
+        receipts=receipts,
         balances=_largest_rows(balances, lambda row: (abs(row.disturbed - row.undisturbed), 0)),
         costs=_largest_rows(costs, lambda cost: (abs(cost.difference), cost.delayed)),
         by_cause=dict(Counter(cause.kind for _, cause in differences).most_common()),
@@ -82,8 +89,18 @@ def compare(
         units={id_: unit for id_, unit in table.units.items() if id_ in assets},
         decimals=dict(table.decimals),
         races=tuple(races) or UNSET,
-        gains=_extremes(gains(costs, prices)) if is_arranged else UNSET,
+        gains=_extremes(net_gains) if has_gains else UNSET,
+        is_arranged=is_arranged or UNSET,
     )
+
+
+def _net_gains(costs: Sequence[Cost], join: Join, prices: CurrentPrices) -> list[Gain]:
+    """Value the differences in all that the parties hold, are owed, and owe."""
+    claims = [
+        Cost(party=party, asset=asset, difference=difference)
+        for (party, asset), difference in join.extra_coupons.items()
+    ]
+    return gains([*costs, *claims, *issuers_debts(costs, prices, join.table.owner)], prices)
 
 
 def _extremes(ranked: Sequence[Gain]) -> tuple[Gain, ...]:
@@ -104,6 +121,9 @@ def _receipt(pair: Pair, cause: Cause) -> ChangedReceipt:
         undisturbed=codes[0],
         disturbed=codes[1],
         cause=cause,
+        undisturbed_amounts=pair.undisturbed.amounts(),
+        disturbed_amounts=pair.disturbed.amounts(),
+        height=pair.disturbed.height,
     )
 
 

@@ -171,6 +171,12 @@ class ChangedReceipt(msgspec.Struct, frozen=True, kw_only=True):
     disturbed: str
     """The step's receipt code in this run. If it equals ``undisturbed``, the amounts differ."""
     cause: Cause
+    undisturbed_amounts: dict[str, int] = {}
+    """The minor units of each asset that the step moved without faults; empty in release 0.20.0."""
+    disturbed_amounts: dict[str, int] = {}
+    """The minor units of each asset that the step moved in this run."""
+    height: int | None = None
+    """The block of the receipt in this run; None if there is no receipt, or in release 0.20.0."""
 
 
 class ChangedBalance(msgspec.Struct, frozen=True, kw_only=True):
@@ -199,7 +205,8 @@ class Cost(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Gain(msgspec.Struct, frozen=True):
-    """The value of a party's final holdings, minus that in the run without faults."""
+    """The value of a party's final holdings, less its tokens in issue, minus the same without
+    faults."""
 
     party: str
     asset: str
@@ -230,7 +237,8 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
 
     receipts: tuple[ChangedReceipt, ...] = ()
     """The receipts that differ, in the order of the plan. Each has ``party``, ``type``, ``source``,
-    ``planned_us``, ``undisturbed``, ``disturbed`` and ``cause``."""
+    ``planned_us``, ``undisturbed``, ``disturbed``, ``cause``, what it moved by asset
+    (``undisturbed_amounts``, ``disturbed_amounts``), and its block's ``height`` in this run."""
     balances: tuple[ChangedBalance, ...] = ()
     """The balances that differ, the largest of each asset first. Each has ``party``, ``account``,
     ``asset``, ``partition``, ``undisturbed``, ``disturbed`` and ``causes``."""
@@ -252,11 +260,14 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
     ``winner``, ``loser`` and ``cause``, where two purchases changed places, and in each run
     ``max_abroad`` or ``max_investors`` stopped the second."""
     gains: tuple[Gain, ...] | msgspec.UnsetType = msgspec.UNSET
-    """Who gained and who lost how much; set if an attack has ``on_propose``. Each row has
-    ``party``, ``asset`` and ``amount``, from the largest gain to the largest loss, which is
-    negative. All holdings count, also reserved ones, at this run's last current prices and without
-    accrued interest. Several currencies are added up in USD, where their rates are known. Open
-    orders and contracts' debts have no value here."""
+    """Who gained and who lost how much; set if ``is_arranged``, or if balances differ and the open
+    debts of contracts don't. Each row has ``party``, ``asset`` and ``amount``, from the largest
+    gain to the largest loss, which is negative. All holdings count, also reserved ones, at this
+    run's last current prices with accrued interest. A series counts against its issuer, and unpaid
+    coupons count in full. Several currencies are added up in USD, where their rates are known. Open
+    orders, trades and contracts' debts have no value here."""
+    is_arranged: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if an attack has ``on_propose``."""
 
     @property
     def receipt_count(self) -> int:

@@ -242,6 +242,13 @@ class CurrentPrices:
         values = self._values(id_, [quantity])
         return None if values is None else values[0]
 
+    def value_with_interest(self, id_: str, quantity: int) -> tuple[str, int] | None:
+        """The ``value`` with the interest that has accrued, as a buyer would pay it today."""
+        series, price_e4 = self.series[id_], self.price_e4(id_)
+        if series.metal or price_e4 is None:
+            return self.value(id_, quantity)
+        return quotes.cost_of(self._genesis, self.closed, series, quantity, price_e4, self.today)
+
     def _values(self, id_: str, quantities: Iterable[int]) -> list[tuple[str, int]] | None:
         series, quote = self.series[id_], self.quote(id_)
         if quote is None:

@@ -246,7 +246,7 @@ def test_a_key_recovery_without_a_key_undoes_a_rotation(market):
             [FREEZE_PART, PAY],
             censor("FREEZE"),
             [
-                "changed 3 balances",
+                "lost 40.00 USD",
                 "censored the freeze reached the ledger after 4.13 s, and was refused |",
             ],
         ),

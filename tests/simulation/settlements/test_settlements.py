@@ -145,7 +145,7 @@ def test_face_value_that_no_other_bid_takes_from_an_absent_winner_is_unsold():
 
 def test_closing_line_names_the_issuer_that_lost_money_and_not_the_bank_that_bought_bills():
     assert verdict(run(AUCTION, down("alder", 9, 14), WITH_BASELINE)).startswith(
-        "treasury ends with 20.00 EUR less"
+        "against the run without faults, alder gained 20.00 EUR and treasury lost 20.00 EUR"
     )
 
 
@@ -235,7 +235,7 @@ def test_money_that_moves_only_because_of_a_fault_leads_an_amber_closing_line():
     assert summary.outcome.tone == "warning"
     assert summary.outcome.concerns == ("escaped", "changed", "unserved")
     assert verdict(summary).startswith("1,500.00 EUR escaped an authority's order")
-    assert "alder ends with 1,500.00 EUR less" in verdict(summary)
+    assert "alder lost 1,500.00 EUR" in verdict(summary)
     assert [(it.used, it.baseline_used) for it in summary.money.liquidity] == [(150_000, 0)]
 
 

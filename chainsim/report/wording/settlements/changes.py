@@ -4,7 +4,7 @@
 differ, each with its cause. A ``Cost`` is the effect on one party in one asset.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Final
 
 from chainsim.results.values.changes import ChangedReceipt, Changes, Cost, Gain, Kind
@@ -57,24 +57,33 @@ def gains_phrase(changes: Changes, name: Callable[[str], str] = str) -> str:
     named = winners[:1] + losers[:1]
     if not named:
         return ""
-    phrase = " and ".join(f"{name(gain.party)} {gained(changes, gain)}" for gain in named)
+    phrase = " and ".join(f"{name(gain.party)} {gained(changes, gain, spoken)}" for gain in named)
     phrase = f"against the run without faults, {phrase}"
     if others := {gain.party for gain in gains} - {gain.party for gain in named}:
         phrase += f"; {plural(len(others), 'other holder')} gained or lost too"
     return phrase
 
 
-def gained(changes: Changes, gain: Gain) -> str:
+def gained(changes: Changes, gain: Gain, format_amount: Callable[..., str] = amount) -> str:
     """A gain or a loss, without the party's name: ``lost 5.00 EUR``."""
     verb = "gained" if gain.amount > 0 else "lost"
-    return f"{verb} {money(changes, abs(gain.amount), gain.asset)}"
+    unit = changes.units.get(gain.asset, "")
+    return f"{verb} {format_amount(abs(gain.amount), gain.asset, unit, changes.decimals)}"
 
 
-def results(receipt: ChangedReceipt) -> tuple[str, str]:
-    """Returns a step's result with the faults, and its result without them."""
-    if receipt.disturbed == receipt.undisturbed:
-        return f"{receipt.disturbed}, other amounts", receipt.undisturbed
-    return receipt.disturbed or "not executed", receipt.undisturbed or "not executed"
+def results(changes: Changes, receipt: ChangedReceipt) -> tuple[str, str]:
+    """Returns a step's result with the faults, and its result without them. Each has a line for
+    each amount that the step moved."""
+
+    def result(code: str, amounts: Mapping[str, int]) -> str:
+        moved = (money(changes, minor, asset) for asset, minor in amounts.items())
+        return "\n".join((code or "not executed", *moved))
+
+    disturbed = result(receipt.disturbed, receipt.disturbed_amounts)
+    undisturbed = result(receipt.undisturbed, receipt.undisturbed_amounts)
+    if disturbed == undisturbed:  # The totals are equal, or an older release didn't store them.
+        disturbed += "\nother amounts by account"
+    return disturbed, undisturbed
 
 
 def difference(changes: Changes, effect: Cost) -> str:

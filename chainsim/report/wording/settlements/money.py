@@ -252,7 +252,7 @@ def _totals_by_subject(summary: Settlements, part: Breach) -> list[Total]:
 def _subject_name(total: Total) -> str:
     """Names a total's subject for a reader who doesn't know the id of an auction or offer."""
     if total.kind == "allotment":
-        return f"{plural(total.count, total.kind)} in the sale of {total.series}"
+        return f"{plural(total.count, total.kind)} of {total.series}"
     return subject(total)
 
 

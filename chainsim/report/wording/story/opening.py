@@ -67,7 +67,8 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
         phrases.insert(0 if is_outage_first else len(phrases), _outage_phrase(summary, story))
     if summary.changes and (races := summary.changes.races):
         phrases = _with_race(phrases, _race_phrase(summary, races, names), len(races), story)
-    if summary.changes and (gains := gains_phrase(summary.changes, names.party)):
+    changes = summary.changes
+    if changes and changes.is_arranged and (gains := gains_phrase(changes, names.party)):
         # What a leader took is the result of such a run, so no other loss may crowd it out.
         others = [phrase for phrase in phrases if phrase.topic != "changed"]
         phrases = [Phrase("changed", with_branch_prefix(summary, gains)), *others]
@@ -236,7 +237,9 @@ def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator
             wait = business_wait(summary.unserved)
             yield phrase._replace(text=f"for a time, {who} had no service, and {wait}")
         elif phrase.topic == "changed":
-            yield phrase._replace(text=phrase.text + _because_of_move(summary, names))
+            gains = gains_phrase(summary.changes, names.party) if summary.changes else ""
+            text = with_branch_prefix(summary, gains) or phrase.text
+            yield phrase._replace(text=text + _because_of_move(summary, names))
         elif phrase.topic == "diverged":  # It begins with an id, which must not be capitalised.
             yield phrase._replace(text=f"after a software bug, {phrase.text}")
         elif phrase.topic not in ("outage", "short-outages", "idle-faults", "untested-faults"):

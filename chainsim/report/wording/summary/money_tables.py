@@ -18,6 +18,7 @@ from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.settlements import obligations as row_wording
 from chainsim.report.wording.summary.events import event_rows
 from chainsim.report.wording.summary.table import Cell, Style, Table, left_out
+from chainsim.results.values.changes import Changes
 from chainsim.results.values.money.market import auction_overview
 from chainsim.results.values.money.obligations import BREACHES, Obligation
 from chainsim.results.values.summary import RunSummary
@@ -170,6 +171,18 @@ def credit_table(summary: RunSummary, names: Names, limit: int) -> Table:
     return Table("Largest uses of intraday credit", columns, rows)
 
 
+def gains_table(summary: RunSummary, names: Names, limit: int) -> Table:
+    """The parties' net gains and losses against the run without faults."""
+    changes = summary.changes or Changes()
+    # The largest sums are kept, so that many small gains can't crowd out a large loss.
+    gains = sorted(changes.gains or (), key=lambda gain: -abs(gain.amount))
+    rows = [
+        (names.party(gain.party), changes_wording.gained(changes, gain)) for gain in gains[:limit]
+    ]
+    title = title_with_branch("Net gains and losses from the faults, at current prices", summary)
+    return Table(title, ("", ""), rows, left_out(len(gains) - len(rows)))
+
+
 def change_tables(summary: RunSummary, names: Names, limit: int) -> Iterator[Table]:
     """Yields the tables that compare the run with the same scenario without faults: a headline, the
     gains and other effects on parties, and the balances and receipts that differ."""
@@ -178,14 +191,7 @@ def change_tables(summary: RunSummary, names: Names, limit: int) -> Iterator[Tab
     headline = [[changes_wording.changes_headline(changes)]]
     yield Table(title_with_branch("What the faults changed", summary), [""], headline)
 
-    # The largest sums are kept, so that many small gains can't crowd out a large loss.
-    gains = sorted(changes.gains or (), key=lambda gain: -abs(gain.amount))
-    values = [
-        (names.party(gain.party), changes_wording.gained(changes, gain)) for gain in gains[:limit]
-    ]
-    yield Table(
-        "Gains and losses at current prices", ("", ""), values, left_out(len(gains) - len(values))
-    )
+    yield gains_table(summary, names, limit)
 
     costs = changes.costs[:limit]
     effects = [(names.party(cost.party), changes_wording.cost(changes, cost)) for cost in costs]
@@ -204,12 +210,18 @@ def change_tables(summary: RunSummary, names: Names, limit: int) -> Iterator[Tab
     note = left_out(changes.balance_count - len(rows))
     yield Table("Balances that differ", columns, rows, note, page_only=["party"])
 
-    rows = []
+    yield _receipt_table(summary, changes, names, limit)
+
+
+def _receipt_table(summary: RunSummary, changes: Changes, names: Names, limit: int) -> Table:
+    """The receipts that differ from those of the run without faults."""
+    rows: list[list[Cell | str]] = []
     for receipt in changes.receipts[:limit]:
-        when, party = summary.clock.at(receipt.planned_us), names.party(receipt.party)
-        results = changes_wording.results(receipt)
-        rows.append([when, f"{receipt.type} of {party}", *results, names.cause(receipt.cause)])
+        when = summary.clock.at(receipt.planned_us)
+        what = f"{receipt.type} of {names.party(receipt.party)}"
+        block = Cell(f"{receipt.height:,}", block=receipt.height) if receipt.height else ""
+        results = changes_wording.results(changes, receipt)
+        rows.append([when, what, block, *results, names.cause(receipt.cause)])
+    columns = ("planned", "receipt", ">block", "this run", "no faults", "cause")
     note = left_out(changes.receipt_count - len(rows))
-    yield Table(
-        "Receipts that differ", ("planned", "receipt", "this run", "no faults", "cause"), rows, note
-    )
+    return Table("Receipts that differ", columns, rows, note, page_only=[">block"])

@@ -64,6 +64,8 @@ class Cell(NamedTuple):
     style: Style = ""
     path: str = ""
     value: int | None = None
+    block: int | None = None
+    """The height of a block, to which the report links the text."""
 
 
 class Table(NamedTuple):
