@@ -1,13 +1,13 @@
 """Exports the tables of a run's ``chain.sqlite`` as CSV files, for programs and statistics."""
 
 import csv
-import re
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Final
 
 from chainsim.chain.database import Database, open_database
+from chainsim.chain.derived_table import DerivedTable
 from chainsim.chain.freezes import balances_with_freezes
 from chainsim.chain.schema import RUN_TABLES, Row
 from chainsim.support.output_files import replace_atomically
@@ -29,32 +29,6 @@ TABLES: Final = (
     "credit",
     "party_names",
 )
-
-
-class DerivedTable(NamedTuple):
-    """A table that is exported, but not stored. Its ``name`` is valid for a file."""
-
-    name: str
-    header: tuple[str, ...]
-    rows: Sequence[Row]
-
-
-def distinct_name(wanted: str, taken: set[str], max_length: int) -> str:
-    """Makes a name that is valid for a file and a worksheet, and adds it to ``taken``. Both may
-    ignore case. A name that is too long loses its middle."""
-    name = re.sub(r"[^\w. -]", "_", wanted)
-    fitted, number = _shortened(name, max_length), 1
-    while fitted.casefold() in taken:
-        number += 1
-        suffix = f"~{number}"
-        fitted = _shortened(name, max_length - len(suffix)) + suffix
-    taken.add(fitted.casefold())
-    return fitted
-
-
-def _shortened(name: str, max_length: int) -> str:
-    half = (max_length - 1) // 2
-    return name if len(name) <= max_length else f"{name[:half]}~{name[-half:]}"
 
 
 def tables(

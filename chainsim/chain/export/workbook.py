@@ -19,8 +19,9 @@ from tempfile import TemporaryFile
 from typing import IO, Final, NamedTuple
 
 from chainsim.chain.database import Database, open_database
+from chainsim.chain.derived_table import DerivedTable, distinct_name
 from chainsim.chain.export.sheet_rows import write_rows
-from chainsim.chain.export.tables import DerivedTable, distinct_name, tables
+from chainsim.chain.export.tables import tables
 from chainsim.support.output_files import replace_atomically
 from chainsim.support.output_kinds import OutputKind
 

@@ -27,8 +27,8 @@ from chainsim.support.output_kinds import GENESIS, refuse_replacing, write_outpu
 from chainsim.support.system.files import require_valid_name
 
 if TYPE_CHECKING:
+    from chainsim.chain.derived_table import DerivedTable
     from chainsim.chain.entries import ReceiptChain
-    from chainsim.chain.export.tables import DerivedTable
     from nodes.ledger.genesis import Genesis
 
 FORMATS = ("beancount", "goaml", "csv", "xlsx", "genesis")
@@ -279,9 +279,9 @@ def _write(format_: str, origin: _Source, target: Path | None, settings: Path | 
 def _derived_tables(origin: _Source) -> list[DerivedTable]:
     """The tables of the issued tokens (the *programme*) and of the contracts."""
     from chainsim.api.chains import stored_summary
+    from chainsim.chain.browse.exported_tables import derived_tables
     from chainsim.chain.browse.source import Source
     from chainsim.chain.database import Unreadable
-    from chainsim.chain.export.derived import derived_tables
 
     if origin.database is None:
         return []

@@ -4,9 +4,9 @@ from decimal import Decimal
 
 import pytest
 
+from chainsim.chain.browse.contract_rows import MAX_COLUMNS, flat_table
 from chainsim.chain.browse.values import ContractRow
-from chainsim.chain.export.contract_rows import MAX_COLUMNS, flat_table
-from chainsim.chain.export.tables import distinct_name
+from chainsim.chain.derived_table import distinct_name
 
 USD = {"amount": "-1.50", "asset": "USD"}
 

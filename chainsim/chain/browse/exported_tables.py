@@ -10,7 +10,8 @@ from typing import Final
 from chainsim.chain.browse.gains import Gain
 from chainsim.chain.browse.programme_history import history_in
 from chainsim.chain.browse.source import Source
-from chainsim.chain.export.tables import DerivedTable, distinct_name
+from chainsim.chain.derived_table import DerivedTable, distinct_name
+from chainsim.chain.schema import Row
 from chainsim.chain.token_days import HISTORY_TABLE, TokenDay
 
 MAX_NAME_LENGTH: Final = 60
@@ -43,7 +44,7 @@ def _programme_tables(source: Source) -> Iterator[DerivedTable]:
         yield DerivedTable("programme_gains", Gain.__struct_fields__, _gain_rows(gains))
 
 
-def _gain_rows(gains: Sequence[Gain]) -> list[tuple[object, ...]]:
+def _gain_rows(gains: Sequence[Gain]) -> list[Row]:
     rows = []
     for gain in gains:
         amounts = gain.opening, gain.flows, gain.gain, gain.closing
@@ -55,12 +56,12 @@ def _contract_tables(source: Source) -> Iterator[DerivedTable]:
     if not (source.state and source.genesis.contracts):
         return
     # A run without contracts must not pay for these imports.
+    from chainsim.chain.browse.contract_rows import flat_table
     from chainsim.chain.browse.contracts import stored_contents
-    from chainsim.chain.export.contract_rows import flat_table
 
     index = stored_contents(source.state, source.subjects)
-    holds: list[tuple[object, ...]] = []
-    debts: list[tuple[object, ...]] = []
+    holds: list[Row] = []
+    debts: list[Row] = []
     taken: set[str] = set()
     for id_ in index.ids:
         contents = index.of(id_)
