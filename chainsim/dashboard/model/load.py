@@ -4,7 +4,8 @@ A request *arrives* when it is due, and *leaves* when it is final or given up. T
 number of requests in between. Their number alone can't show an overload, because it follows the
 rate even in a network that keeps up. So this module also follows the *lag*: the age of the oldest
 request after a departure, if requests left in the order of their arrival. Unlike the longest wait,
-the lag hardly notices a single request that is stuck.
+the lag hardly notices a single request that is stuck. A *spell* lasts from the time at which an
+overload's backlog began to grow until the lag is nearly back.
 
 The rules are those of the summary's ``backlog_spells``, which has hindsight and reads all requests.
 Here, the handlers only append times, and a frame finds its figures by bisection.
@@ -14,7 +15,13 @@ from array import array
 from bisect import bisect_left, bisect_right
 from typing import Final, NamedTuple
 
-from chainsim.results.tables.requests.backlog_spells import is_beyond_chance, is_mild
+from chainsim.results.tables.requests.backlog_spells import (
+    is_beyond_chance,
+    is_mild,
+    is_nearly_back,
+    least_rise_us,
+)
+from chainsim.results.values.spans import NEVER_US
 from scenarios.values.units import HOUR_US
 
 MIN_WINDOW_US: Final = 2_000_000
@@ -47,6 +54,28 @@ class LoadLog:
         self._calm_us = self._calm_lag_us = 0
         """The time and the lag of the last departure that showed no more than a mild rise."""
         self._rising_since_us = 0
+        self.spells: Final[list[tuple[int, int]]] = []
+        """The spells so far, as (from, until). One that still lasts ends at ``NEVER_US``."""
+        self._lag_before_spell_us = 0
+
+    @property
+    def is_in_spell(self) -> bool:
+        return bool(self.spells) and self.spells[-1][1] == NEVER_US
+
+    def has_risen(self, interval_us: int) -> bool:
+        """Whether the lag is high enough for a spell, under this block interval."""
+        return self._lag_us(len(self.left_us)) - self._calm_lag_us > least_rise_us(interval_us)
+
+    def begin_spell(self, from_us: int) -> None:
+        self.spells.append((from_us, NEVER_US))
+        self._lag_before_spell_us = self._calm_lag_us
+
+    def end_spell_if_cleared(self, interval_us: int, *, excused: int, wait_us: int) -> None:
+        """Ends the spell at the latest departure, if the lag is nearly back. Steps that are stuck
+        for good keep the lag up, so it suffices if the longest present ``wait_us`` is as short."""
+        lag_us = min(wait_us, self._lag_us(len(self.left_us), excused))
+        if is_nearly_back(lag_us - self._lag_before_spell_us, least_rise_us(interval_us)):
+            self.spells[-1] = self.spells[-1][0], self.left_us[-1]
 
     def leave(self, at_us: int) -> None:
         self.left_us.append(at_us)
@@ -56,11 +85,11 @@ class LoadLog:
         if lag_us <= self._calm_lag_us + JITTER_US:
             self._rising_since_us = at_us
 
-    def _lag_us(self, left: int) -> int:
-        """The lag after this number of departures."""
-        if not 0 < left < len(self.arrived_us):
+    def _lag_us(self, left: int, excused: int = 0) -> int:
+        """The lag after this number of departures, without ``excused`` of the waiting requests."""
+        if not 0 < left < len(self.arrived_us) - excused:
             return 0
-        return max(0, self.left_us[left - 1] - self.arrived_us[left])
+        return max(0, self.left_us[left - 1] - self.arrived_us[left + excused])
 
     def _backlog(self, at_us: int) -> int:
         return bisect_right(self.arrived_us, at_us) - bisect_right(self.left_us, at_us)

@@ -43,6 +43,8 @@ class Reading:
             )
         self.requests: Final = tables.requests
         self.changes: Final = result.changes if result is not None else None
+        self.spells: Final = [spell for load in tables.loads for spell in load.spells]
+        """The times in which the backlog of a load with stages grew; known only after the run."""
         self._figures: Final[dict[str, Measured | None]] = {}
         self._place: Final = run.place
         """The run's position at the time of this measurement; see ``for_frame``."""

@@ -25,7 +25,7 @@ from chainsim.dashboard.model.censorship import Censorship
 from chainsim.dashboard.model.facts import RunInfo, Tab, column_time
 from chainsim.dashboard.model.lanes import LaneLog
 from chainsim.dashboard.model.live_run import LiveRun
-from chainsim.dashboard.model.load import MIN_WINDOW_US, Load
+from chainsim.dashboard.model.load import Load
 from chainsim.dashboard.model.margin import Margin
 from chainsim.dashboard.model.market.contracts import ContractReading
 from chainsim.dashboard.model.market.parties import Party, rank, with_tokens
@@ -33,6 +33,7 @@ from chainsim.dashboard.model.market.prices import PriceBoard
 from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.marks import LaneState, Mark, Stretch
 from chainsim.dashboard.model.money import LedgerStatus
+from chainsim.dashboard.model.overloads import as_in_summary, with_saturation
 from chainsim.dashboard.model.probe import NetworkProbe, NodeProbe
 from chainsim.dashboard.model.programme import Register
 from chainsim.dashboard.model.prompt import Prompt
@@ -52,6 +53,7 @@ from chainsim.results.values.outcome import Tone
 from chainsim.results.values.reserves import Shortfall
 from chainsim.results.values.service.periods import Outage, Service
 from chainsim.results.values.service.voters import Voters
+from chainsim.results.values.spans import NEVER_US
 from chainsim.results.wording.branches import Name
 from chainsim.trace.inability import Inability
 from consensus.types import Committee, NodeId, Sequence, View
@@ -159,6 +161,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The page of the history, or of the market view's boxes."""
     footer: str = ""
     """The message above the key hints."""
+    is_working: bool = False
+    """Whether the run stands still because an action of the user is being carried out."""
     prompt: Prompt | None = None
     receipts: tuple[tuple[str, str], ...] = ()
     """The (text, style) of each result of the ledger actions that the user typed last."""
@@ -229,16 +233,25 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def load(self) -> Load:
         """The present load. A backlog is no overload if an outage caused it, or if it consists of
         the requests of clients that are absent or censored."""
-        log, now_us = self.lanes.requests, self.now_us
-        # A client that has just returned still has its backlog.
-        recent_us = max(0, now_us - MIN_WINDOW_US)
-        absent = [each.client for each in log.waiters() if each.excused_until_us > recent_us]
-        return log.load.load(
-            now_us,
-            self.model.history.settings.now.block_interval_us,
-            from_us=self.outages[-1].until_us if self.outages else 0,
-            excused=log.held_up_by(absent) + len(self.kept_out) if absent or self.kept_out else 0,
-        )
+        outage_end_us = self.outages[-1].until_us if self.outages else 0
+        return self.lanes.requests.load_at(self.now_us, outage_end_us)
+
+    @cached_property
+    def overloads(self) -> list[tuple[int, int]]:
+        """Each overload, from when its backlog began to grow until that had cleared, or else until
+        ``NEVER_US``."""
+        spells = self.lanes.requests.load.spells
+        if self.mode == "OVER":
+            spells = as_in_summary(spells, self.reading.spells)
+        elif self.load.growing_since_us is not None:
+            spells = [*spells, (self.load.growing_since_us, NEVER_US)]
+        return with_saturation(spells, self.service)
+
+    @property
+    def overloaded_since_us(self) -> int | None:
+        """The start of the overload that still lasts, if any."""
+        from_us, until_us = self.overloads[-1] if self.overloads else (0, 0)
+        return from_us if until_us == NEVER_US else None
 
     @cached_property
     def stretches(self) -> dict[NodeId, list[Stretch]]:

@@ -48,7 +48,7 @@ class Flow(Enum):
     RESUMED = auto()
     """An outage has ended within the recent time."""
     OVERLOADED = auto()
-    """The backlog keeps growing, or an exhausted resource makes requests late."""
+    """An overload's backlog has not cleared, or an exhausted resource makes requests late."""
     STALLED = auto()
     """A request waits in an outage, or has outlasted the request time-out without any block."""
     ENDED = auto()
@@ -118,8 +118,8 @@ def network_of(scene: Scene) -> Network:
     causes_us += [check.at_us for check in scene.unsafe_checks]
     if scene.service.periods[-1].state != "serving":
         causes_us.append(scene.service.periods[-1].from_us)
-    if (growing_us := growing_since_us(scene)) is not None:
-        causes_us.append(growing_us)
+    if (overloaded_us := scene.overloaded_since_us) is not None:
+        causes_us.append(overloaded_us)
     if scene.view_change:
         causes_us += [change.started_us for change in scene.model.view_changes[-1:]]
     if not causes_us and has_cut_links(scene):
@@ -128,11 +128,6 @@ def network_of(scene: Scene) -> Network:
     if causes_us:
         return Network(Health.DEGRADED, min(causes_us))
     return Network(Health.HEALTHY, _recovered_us(scene))
-
-
-def growing_since_us(scene: Scene) -> int | None:
-    """When the backlog began to grow; None if it doesn't grow, or if the run is over."""
-    return None if scene.mode == "OVER" else scene.load.growing_since_us
 
 
 def has_cut_links(scene: Scene) -> bool:
@@ -144,6 +139,7 @@ def has_cut_links(scene: Scene) -> bool:
 def _recovered_us(scene: Scene) -> int:
     """When the last trouble of a healthy network ended."""
     ends_us = [period.until_us for period in scene.service.periods if period.state != "serving"]
+    ends_us += [until_us for _, until_us in scene.overloads]
     sets = scene.voters.sets
     for validators, successor in zip(sets, (*sets[1:], None), strict=True):
         # A trouble counts only while its validator is a member.
@@ -226,7 +222,7 @@ def speed_health(scene: Scene) -> Speed:
         flow = Flow.ENDED
     elif is_overdue or (state in OUTAGE_STATES and lanes.requests.oldest_open_us <= now_us):
         flow = Flow.STALLED
-    elif state == "saturated" or growing_since_us(scene) is not None:
+    elif scene.overloaded_since_us is not None:
         flow = Flow.OVERLOADED
     elif now_us - max(lanes.requests.oldest_open_us, lanes.requests.last_final_us) >= RECENT_US:
         flow = Flow.WAITING

@@ -57,6 +57,9 @@ def _charts(scene: Scene, axis: TimeAxis, height: int) -> list[Chart]:
     """The charts from the top down. Three rows have no room for the waits, and two rows none for
     the offered requests. The figures come from ``scene.load``, so they don't depend on the axis."""
     log, load, edges_us = scene.lanes.requests.load, scene.load, axis.edges_us
+    if scene.mode == "OVER":
+        # Like the summary, the charts leave out the extra time that the checks took.
+        edges_us = [min(edge_us, scene.reading.requests.end_us + 1) for edge_us in edges_us]
     arrived = [bisect_left(log.arrived_us, edge_us) for edge_us in edges_us]
     final = [bisect_left(log.final_us, edge_us) for edge_us in edges_us]
     left = final
@@ -82,7 +85,7 @@ def _charts(scene: Scene, axis: TimeAxis, height: int) -> list[Chart]:
     rest = height - len(shown) * rate_rows
     usual = load.served_per_hour * MIN_WAIT_SCALE_US // HOUR_US
     bars = _bars(backlogs, rest - rest // 2, "heat", max(MIN_BACKLOG_SCALE, usual, *backlogs))
-    shown.append(Chart(("backlog",), plural(load.backlog, "request"), bars))
+    shown.append(Chart(("backlog",), plural(backlogs[-1], "request"), bars))
     if rest > 1:
         waits_us = scene.lanes.requests.waits_us(edges_us)  # including those of open requests
         bars = _bars(waits_us, rest // 2, "heat", max(MIN_WAIT_SCALE_US, *waits_us))

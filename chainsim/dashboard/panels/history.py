@@ -15,7 +15,7 @@ from rich.cells import cell_len
 
 from chainsim.dashboard.model.notices import Notice
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.model.vitals import growing_since_us, money_safety
+from chainsim.dashboard.model.vitals import money_safety
 from chainsim.dashboard.panels.headline import TONES
 from chainsim.dashboard.panels.lanes import APART, BYZANTINE, IMPAIRED, LEADS, UNABLE
 from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrap_lines
@@ -28,6 +28,7 @@ from chainsim.report.wording.summary.lanes import ABSENCES
 from chainsim.results.figures.highlights.fault_lines import cut_at_restarts
 from chainsim.results.values.money.totals import Sum
 from chainsim.results.values.nodes import FaultLine
+from chainsim.results.values.service.periods import Outage, Service
 from chainsim.results.values.spans import NEVER_US
 from chainsim.support.text.quantities import format_ppm_percent, long_duration
 from chainsim.trace.records import Accused
@@ -184,18 +185,10 @@ def _rank_and_length(
 def _service(scene: Scene) -> Iterator[Entry]:
     """Yields the outages, the overloads, the shortfalls of vaults, censorship and the fork."""
     for outage in scene.outages:
-        length = long_duration(outage.length_us) if outage.is_over else _lasting(scene)
-        text = "stopped: quorum lost" if outage.origin.state == "no-quorum" else "service stopped"
-        weight = outage.length_us if outage.is_over else NEVER_US
-        yield Entry(outage.from_us, Rank.OUTAGE, ("•", "bad"), text, length, weight=weight)
-    for from_us, until_us in scene.service.spans("saturated"):
-        is_over = until_us < scene.service.length_us
-        length = long_duration(until_us - from_us) if is_over else _lasting(scene)
+        yield from _outage_entries(scene, outage)
+    for from_us, until_us in scene.overloads:
+        length = _lasting(scene) if until_us == NEVER_US else long_duration(until_us - from_us)
         yield Entry(from_us, Rank.OUTAGE, ("•", "warn"), "overloaded", length, weight=NEVER_US)
-    # The service's periods have an overload only once requests are late.
-    growing_us = growing_since_us(scene)
-    if growing_us is not None and scene.service.periods[-1].state != "saturated":
-        yield Entry(growing_us, Rank.ACTIVE, ("•", "warn"), "the backlog grows", _lasting(scene))
     for shortfall in scene.shortfalls:
         name = f"{shortfall.lowest.stock.asset} shortfall"
         rank, length = (Rank.FAULT, "") if shortfall.is_over else (Rank.ACTIVE, _lasting(scene))
@@ -211,6 +204,23 @@ def _service(scene: Scene) -> Iterator[Entry]:
         yield Entry(first.sent_us, Rank.ACTIVE, BYZANTINE, text, _lasting(scene))
     if fork := scene.fork:
         yield Entry(fork.at_us, Rank.FORK, ("•", "bad"), f"ledger forked at block {fork.height:,}")
+
+
+def _outage_entries(scene: Scene, outage: Outage) -> Iterator[Entry]:
+    """Yields an outage. If the quorum was lost only in its course, that has an entry of its own."""
+    mark, weight = ("•", "bad"), outage.length_us if outage.is_over else NEVER_US
+    text = "service stopped"
+    if outage.origin.state == "no-quorum":
+        losses = Service(outage.periods).spans("no-quorum")
+        from_us, until_us = next(loss for loss in losses if outage.origin.from_us < loss[1])
+        if from_us == outage.from_us:
+            text = "stopped: quorum lost"
+        else:
+            is_over = outage.is_over or until_us < outage.until_us
+            length = long_duration(until_us - from_us) if is_over else _lasting(scene)
+            yield Entry(from_us, Rank.OUTAGE, mark, "quorum lost", length, weight=weight)
+    length = long_duration(outage.length_us) if outage.is_over else _lasting(scene)
+    yield Entry(outage.from_us, Rank.OUTAGE, mark, text, length, weight=weight)
 
 
 def _change_entries(scene: Scene) -> Iterator[Entry]:

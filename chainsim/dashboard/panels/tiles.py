@@ -247,7 +247,7 @@ def _harm_figures(scene: Scene) -> tuple[State | None, list[str], str]:
         if sums:
             return state, _value_figures(scene, sums, label), style
     # A backlog grows for a while before its first settlement has waited longer than is normal.
-    if vitals.growing_since_us(scene) is not None:
+    if scene.mode != "OVER" and scene.overloaded_since_us is not None:
         sums = {asset: part for asset, part in by_asset(market.under_way).items() if part}
         if sums:
             return None, _value_figures(scene, sums, "under way"), ""

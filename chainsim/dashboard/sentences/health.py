@@ -105,13 +105,13 @@ def causes(scene: Scene) -> Iterator[str]:
 def _absent_client_clauses(scene: Scene, waiters: list[Waiter]) -> Iterator[str]:
     """Yields ever shorter clauses on the clients whose own problems hold up their requests."""
     if waiters:
-        (since_us, client, _, obstacle), *others = waiters
+        (_, start_us, client, _, obstacle), *others = waiters
         name = scene.info.party(party_of(client))
         name = name if party_of(client) == client else own_system(name)
         state = parties.ABSENCES.get(obstacle.kind, "impaired") if obstacle else "reconnecting"
         clause = f"{name} {'has' if obstacle and obstacle.kind == 'entry' else 'is'} {state}"
         more = f" ({len(others):,} more absent)" if others else ""
-        yield f"{clause}, and has waited {long_duration(scene.now_us - since_us)}{more}"
+        yield f"{clause}, and has waited {long_duration(scene.now_us - start_us)}{more}"
         yield clause + more
 
 
@@ -338,7 +338,7 @@ def _service_clauses(scene: Scene, level: Detail) -> Iterator[str]:
             if is_unnamed
             else "a new leader is needed"
         )
-    elif vitals.growing_since_us(scene) is not None:
+    elif scene.overloaded_since_us is not None:
         offered, served, backlog, _ = scene.load
         figures = f"{plural(backlog, 'request')} waiting"
         if offered > served:

@@ -45,6 +45,7 @@ from scenarios.verbs.spec import Seat
 from scenarios.workload import Submission
 
 _DAILY: Final = types_with_trait("daily")
+CREDIT_TYPES: Final = ("CREDIT_DRAW", "CREDIT_REPAY")
 
 Ticket = tuple[NodeId, int]
 """Identifies a request by its client and the ticket that the client was given for it."""
@@ -140,7 +141,7 @@ class RequestRow(msgspec.Struct, gc=False):
     @property
     def is_credit(self) -> bool:
         """Whether the request draws or repays credit, which only funds other transactions."""
-        return self.type in ("CREDIT_DRAW", "CREDIT_REPAY")
+        return self.type in CREDIT_TYPES
 
     @property
     def workload(self) -> int | None:

@@ -95,6 +95,8 @@ def worth_showing(figures: Mapping[str, Measured]) -> list[Measured]:
     for figure in figures.values():
         metric = figure.metric
         is_repeat = metric.repeats in figures and str(figure) == str(figures[metric.repeats])
-        if (figure.value or metric.shows_zero) and not is_repeat and not metric.per_asset:
+        # A wait that has only just begun gives "at least 0 s", which says nothing.
+        shows_zero = metric.shows_zero and not (figure.at_least and metric.unit == "duration")
+        if (figure.value or shows_zero) and not is_repeat and not metric.per_asset:
             shown.append(figure)
     return shown

@@ -50,7 +50,7 @@ def backlog_spells(
     requests: Requests, rows: Sequence[RequestRow], profile: RateProfile, block_interval_us: int
 ) -> Iterator[BacklogSpell]:
     """Yield the spells of a load's ``rows``, which are in order of due time."""
-    min_rise_us = max(SECOND_US, 2 * block_interval_us)
+    min_rise_us = least_rise_us(block_interval_us)
     # A slice spans a block interval, so that its mean doesn't depend on the wait for a block.
     slices = _slices(requests, rows, max(SLICE_US, block_interval_us))
     for spell in _rises(slices, min_rise_us):
@@ -84,7 +84,7 @@ def _rises(slices: Iterator[Slice], min_rise_us: int) -> Iterator[list[Slice]]:
         if spell:
             rise_us = latest.latency_us - spell[0].latency_us
             has_risen = has_risen or rise_us > min_rise_us
-            if has_risen and rise_us <= min_rise_us // 4:
+            if has_risen and is_nearly_back(rise_us, min_rise_us):
                 yield spell
                 spell, has_risen = [], False
             elif not has_risen and is_mild(rise_us, latest.due_us - spell[0].due_us):
@@ -128,6 +128,16 @@ def is_beyond_chance(excess: int, arrived: int) -> bool:
     """Whether arrivals outran the service by more than chance lets them, which is about the root of
     their number."""
     return excess > 0 and excess**2 > NOISE_DEVIATIONS**2 * arrived
+
+
+def least_rise_us(block_interval_us: int) -> int:
+    """The rise of latency beyond which a spell counts."""
+    return max(SECOND_US, 2 * block_interval_us)
+
+
+def is_nearly_back(rise_us: int, min_rise_us: int) -> bool:
+    """Whether so little of a rise of latency remains that its spell is over."""
+    return rise_us <= min_rise_us // 4
 
 
 def is_mild(rise_us: int, elapsed_us: int) -> bool:
