@@ -9,7 +9,8 @@ the help or a menu, and a *prompt* is a line in which the user types.
 """
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -27,6 +28,8 @@ from scenarios.syntax.typed_line import split_line, unquoted
 
 IMMEDIATE_KEYS: Final = ("q", "space", "escape")
 """Keys that are handled during a seek instead of being queued."""
+SLOW_KEYS: Final = ("c", "i", "u", "p")
+"""Keys that may plan the whole run again, which takes seconds under a large load."""
 PROMPT_KEYS_WITH_ALT: Final = ("alt-:", "alt-/", "alt-g", "alt-k")
 """A terminal sends these for a quick Escape and a key that opens a prompt. If they were ignored,
 the text that follows would act as hot keys."""
@@ -57,6 +60,8 @@ class App(Controls):
         """Whether the user has asked to quit."""
         self.gone = False
         """Whether the terminal was closed, so that no more output is possible."""
+        self.redraw: Callable[[], None] = lambda: None
+        """Shows a frame at once. The event loop sets this, as it can't draw during an action."""
         self._typed_ahead: Final[deque[str]] = deque()  # the keys pressed during a seek
         self._commands: Final[list[str]] = []
         """The commands typed so far, for the prompt's history."""
@@ -78,6 +83,7 @@ class App(Controls):
             self.press(key.removeprefix("alt-"))
         elif self.run.goal is not None and (self._typed_ahead or key not in IMMEDIATE_KEYS):
             self._typed_ahead.append(key)
+            self._pending = "your keys will be handled when the run has reached its time"
             if key == "escape":
                 self._escape()
         else:
@@ -86,7 +92,18 @@ class App(Controls):
 
     def _handle_queued(self) -> None:
         while self._typed_ahead and self.run.goal is None:
+            self._pending = ""
             self._handle(self._typed_ahead.popleft())
+
+    @contextmanager
+    def _working_on(self, what: str) -> Iterator[None]:
+        """Acknowledges an action with a frame, which stays on the screen until the action ends."""
+        self._pending, self._is_working = f"working on: {what}", True
+        try:
+            self.redraw()
+            yield
+        finally:
+            self._pending, self._is_working = "", False
 
     def _handle(self, key: str) -> None:
         if key.startswith(PASTE) and self._prompt is None:
@@ -99,11 +116,15 @@ class App(Controls):
         elif self._overlay == "block" and key in BLOCK_STEPS:
             self._open_neighbour(BLOCK_STEPS[key])
         elif self._overlay == "menu":
-            self._choose(key)
+            with self._working_on("your choice"):
+                self._choose(key)
         elif self.tab in VIEW_LACKS and key in VIEW_LACKS[self.tab]:
             self.say("this key belongs to another view: press Tab first")
         elif self._unavailable(key):
             self.say("a real network can't be paused or rewound; only a simulation can")
+        elif key in SLOW_KEYS:
+            with self._working_on(KEYS[key].help):
+                KEYS[key].action(self)
         elif key in KEYS:
             KEYS[key].action(self)
         elif key == "escape":
@@ -119,6 +140,7 @@ class App(Controls):
         """Closes the overlay, or else cancels the seek, or else resets filter, zoom and
         selection."""
         self._typed_ahead.clear()
+        self._pending = ""
         if self._overlay:
             self._overlay = ""
         elif not self.player.cancel_seek():
@@ -152,7 +174,11 @@ class App(Controls):
     def ask_time(self) -> None:
         day = self.run.model.info.clock.date(self.run.now_us)
         dated = f", {day}T10:15" if day else ""
-        self._prompt = Prompt(f"go to (12.5, 12.5s, +3, -3{dated})", self.player.go)
+        self._prompt = Prompt(f"go to (12.5, 12.5s, +3, -3{dated})", self._go)
+
+    def _go(self, time: str) -> None:
+        with self._working_on(f"go to {time}"):
+            self.player.go(time)
 
     def ask_filter(self) -> None:
         self._prompt = Prompt("filter events", self._set_filter, self._filter)
@@ -183,13 +209,15 @@ class App(Controls):
             if self._overlay == "help":
                 self._page = -1  # the help's last page lists the commands
         elif command_syntax.command_named(typed[0]) == "show":
-            self.show(typed[1:])
+            with self._working_on(first):
+                self.show(typed[1:])
             self._commands.append(first)
         elif WORDS_FOR_KEYS.get(typed[0].lower()) == "w":
             self.write_as(" ".join(map(unquoted, typed[1:])))
         elif first:
             was_over = self.run.over
-            self.say(commands.execute(self.run, first, self.scene().primary))
+            with self._working_on(first):
+                self.say(commands.execute(self.run, first, self.scene().primary))
             self._history.forget(self.run.next_us)
             self._commands.append(first)
             self.player.playing |= was_over  # a command resumes a run that had ended

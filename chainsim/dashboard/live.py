@@ -72,6 +72,7 @@ class Watcher:
         )
         self._screen: Final = Screen(painter)
         self._wake = trio.Event()
+        app.redraw = self._draw
 
     async def run(self) -> None:
         with trio.open_signal_receiver(*SIGNALS) as signals:

@@ -5,6 +5,7 @@ import dataclasses
 import datetime
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from decimal import Decimal
 from enum import Enum
 
@@ -28,6 +29,15 @@ def parse_call(text: str) -> tuple[str, str, dict[str, object]]:
     example = "escrow.lock(amount='5 USD', days=3)"
     problem = f"expected a call with named arguments and quoted texts, like {example}"
     raise VerbError("call", f"{problem}, got {quoted(text)}")
+
+
+def call_length(text: str) -> int:
+    """The length of the valid call with which a text begins; 0 if it begins with none."""
+    for bracket in re.finditer(r"\)", text):
+        with suppress(VerbError):
+            parse_call(text[: bracket.end()])
+            return bracket.end()
+    return 0
 
 
 def call_text(name: str, arguments: Mapping[str, object]) -> str:

@@ -4,6 +4,8 @@ A line holds commands, separated by semicolons. A *verb* is a command that acts 
 as ``pay 10 USD from a to b``. It becomes the same ``Verb`` as a step in a scenario file does.
 """
 
+import json
+import re
 from collections.abc import Container
 from itertools import chain
 from typing import Any, Final
@@ -23,6 +25,7 @@ from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.typed_line import split_line, unquoted
 from scenarios.syntax.united_kingdom import rewrite_uk
 from scenarios.tables.configure_spec import Configure
+from scenarios.verbs.call_text import call_length
 from scenarios.verbs.spec import FIELD_OF_KEY, OWN_FIELDS, Verb, is_text, placeholder_of
 from scenarios.verbs.table import BUSINESS, GOVERNANCE, VERBS
 
@@ -51,11 +54,36 @@ SETTINGS: Final = Configure.__struct_fields__
 _COMMON_WORDS: Final = ("amount", "order", "queue", "yield")
 """Keys that begin a field only if the verb has that field. Otherwise they are ordinary words, like
 "order" in ``pay … reference order 7``."""
+_CALL_START: Final = re.compile(r"\s*call[\s=]+(?=[\w(])", re.IGNORECASE)
+"""The text before a contract's call that is typed without quotes around it."""
 
 
 def split_commands(line: str) -> list[str]:
-    """The commands of a line, which are separated by semicolons outside quotes."""
-    return split_line(line, ";", is_complete=False)
+    """The commands of a line, which are separated by semicolons outside quotes and calls."""
+    commands = []
+    while line := line.lstrip(";"):
+        end = 0
+        if start := _CALL_START.match(line):
+            end = start.end() + call_length(line[start.end() :])
+        if line[end:] and line[end] != ";":
+            end += len(split_line(line[end:], ";", is_complete=False)[0])
+        commands.append(line[:end])
+        line = line[end:]
+    return commands
+
+
+def split_words(command: str) -> list[str]:
+    """The words of a command. Raises ``ScenarioErrors``.
+
+    A contract's call has Python's syntax. So the parser of scenario files finds its end, and it
+    becomes one quoted word, as it is in a file."""
+    start = _CALL_START.match(command)
+    if start is None:
+        return split_line(command)
+    text = command[start.end() :]
+    # An invalid call is kept whole too, so that it gets the same message as in a file.
+    end = call_length(text) or text.rfind(")") + 1 or len(text)
+    return ["call", json.dumps(text[:end], ensure_ascii=False), *split_line(text[end:])]
 
 
 def command_named(word: str) -> str:
@@ -85,9 +113,6 @@ def read_verb(
     if kind == "configure":
         keys.update(SETTINGS)
     for word in words:
-        if field == "call" and "(" in table[field] and not table[field].endswith(")"):
-            table[field] += f" {word}"  # An argument may have the name of a key, like "to".
-            continue
         key, equals, value = word.partition("=")
         if key == "at":
             raise Refused(

@@ -12,6 +12,7 @@ from chainsim.dashboard.actions.command_syntax import (
     COMMANDS,
     command_named,
     read_verb,
+    split_words,
     unknown_command_error,
     verb_from_fields,
 )
@@ -39,7 +40,7 @@ from scenarios.loading.reading.applied_changes import changed_by_hand
 from scenarios.loading.reading.fault_line import read_fault_line, stated_fault_table
 from scenarios.plan.node_names import NodeNames
 from scenarios.schema import Scenario
-from scenarios.syntax.typed_line import split_line, unquoted
+from scenarios.syntax.typed_line import unquoted
 from scenarios.values.units import UnitError, parse_rate_or_zero, show_rate
 from scenarios.verbs.outcome import VerbOutcome
 from scenarios.verbs.spec import Verb, VerbError
@@ -53,7 +54,7 @@ def execute(run: LiveRun, line: str, leader: str | None) -> str:
     ``leader`` is the validator for which the word ``primary`` stands at present.
     """
     try:
-        message = _dispatch(run, split_line(line) or [""], leader)
+        message = _dispatch(run, split_words(line) or [""], leader)
     except ScenarioErrors as error:
         raise Refused(str(error.errors[0])) from None
     except VerbError as error:

@@ -113,6 +113,9 @@ class Display:
         """Whether the latest frame was a grid: the opening view or the market view."""
         self._message = ""
         self._message_until_ns = 0
+        self._pending = ""
+        """Acknowledges input that has had no effect yet, in place of the message."""
+        self._is_working = False
         self._keys: list[tuple[str, str]] = []  # each key of the help, with its description
 
     def holds_clock(self) -> bool:
@@ -373,8 +376,9 @@ class Display:
             filter=self._filter,
             log_back=self._log_back,
             page=self._page_of_boxes,
-            footer=message,
-            prompt=self._prompt,
+            footer=self._pending or message,
+            is_working=self._is_working,
+            prompt=None if self._is_working else self._prompt,
             receipts=commands.receipts(run, receipts, is_paused=not player.playing),
             verdict=tuple(verdict),
             breakpoint=player.breakpoint,

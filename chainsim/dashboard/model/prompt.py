@@ -37,6 +37,16 @@ _HELP_WIDTH: Final = 76
 """The width of a line of help, which fits a terminal of 80 columns with its indentation."""
 
 
+def _one_line(pasted: str) -> str:
+    """Joins pasted lines. Each is a command, unless it continues the arguments of a call."""
+    text = ""
+    for line in filter(None, pasted.splitlines()):
+        if text:
+            text += " " if text.count("(") > text.count(")") else "; "
+        text += line
+    return text
+
+
 class Prompt:
     """A prompt in the footer that calls ``on_answer`` when the user presses Enter. If that raises
     ``Refused``, the prompt stays open and shows the reason."""
@@ -95,7 +105,7 @@ class Prompt:
         elif key == "space":
             self.before += " "
         elif key.startswith(PASTE):
-            pasted = "; ".join(filter(None, key.removeprefix(PASTE).splitlines()))
+            pasted = _one_line(key.removeprefix(PASTE))
             self.before += "".join(char if char.isprintable() else " " for char in pasted)
         elif len(key) == 1 and key.isprintable():
             self.before += key

@@ -42,13 +42,16 @@ def header(scene: Scene, width: int) -> Row:
     state = {"ahead": "seeking", "again": "executing again"}.get(mode, mode)
     if mode == "running":
         state = scene.stretch or f"{state} {scene.speed}"
+    mark = MARKS[mode]
+    if scene.is_working:
+        mark, state = MARKS["PAUSED"], "working"
     is_close_up = mode == "PAUSED" and (scene.zoom_us or scene.tab == "consensus")
     time = row(span(column_time(info.clock, scene.now_us, 6 if is_close_up else 3), "strong"))
     if not info.clock.is_real:
         # A run goes on beyond its duration while its checks wait for the network to settle.
         total = f" of {info.duration_us // 1_000_000}" if scene.now_us <= info.duration_us else ""
         time += row(span(f"{total} s", "dim"))
-    right = row(" ", *time, "  ", span(f" {MARKS[mode]} {state} ", "selected"), " ")
+    right = row(" ", *time, "  ", span(f" {mark} {state} ", "selected"), " ")
     name = row(span(f"  {'replay of ' if scene.recorded else ''}{info.scenario}", "strong"))
     progress = row(span("  block ", "dim"), f"{scene.model.height}")
     progress += row(span(info.say("  view "), "dim"), str(scene.view))

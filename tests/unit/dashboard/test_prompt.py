@@ -5,7 +5,12 @@ import re
 import pytest
 
 from chainsim.dashboard.actions.command_help import examples, next_word_completions
-from chainsim.dashboard.actions.command_syntax import COMMANDS, read_verb
+from chainsim.dashboard.actions.command_syntax import (
+    COMMANDS,
+    read_verb,
+    split_commands,
+    split_words,
+)
 from chainsim.dashboard.app import App
 from chainsim.dashboard.drawing.terminal import KeyReader
 from chainsim.dashboard.model.prompt import Prompt
@@ -185,7 +190,27 @@ def test_a_typed_country_uk_is_gb() -> None:
     assert read_verb("onboard", split_line("ann by bank-a country UK")).country == "GB"
 
 
-def test_a_typed_call_keeps_its_arguments_apart_from_its_signers() -> None:
-    call = "fee.send(amount='5 USD', to='bob', at=3)"
-    verb = read_verb("call", split_line(f"{call} by ministry cosigner central-bank"))
-    assert (verb.call, verb.by, verb.cosigner) == (call, "ministry", "central-bank")
+@pytest.mark.parametrize(
+    "call",
+    [
+        "fee.send(amount='5 USD', to='bob', at=3)",
+        "fee.send (legs=[(1, 2) , (3, 4)] , by = 'bob')",
+        "fee.send(notes=('a;  b)',), to={'key':'x ] y'})",
+        r"""fee.send(note='it\'s; by "me"', raw=r'\d (')""",
+    ],
+)
+def test_a_typed_call_has_the_text_that_a_file_would_have(call: str) -> None:
+    first, second = split_commands(f"call {call} by ministry reference 'a (b)'; heal")
+    verb = read_verb("call", split_words(first)[1:])
+    assert (verb.call, verb.by, verb.reference, second) == (call, "ministry", "a (b)", " heal")
+
+
+@pytest.mark.parametrize("typed", ['"fee.send(5 USD)"', "fee.send(5 USD)"])
+def test_an_invalid_call_reaches_the_parser_of_files_whole(typed: str) -> None:
+    assert read_verb("call", split_words(f"call {typed} by bob")[1:]).call == "fee.send(5 USD)"
+
+
+def test_a_pasted_call_may_span_lines() -> None:
+    prompt = Prompt("", print)
+    prompt.press("paste:call fee.send(a=1,\nb=2) by bob\nheal")
+    assert split_commands(prompt.before) == ["call fee.send(a=1, b=2) by bob", " heal"]
