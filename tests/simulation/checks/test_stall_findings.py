@@ -116,7 +116,6 @@ def test_a_finding_names_the_cause_of_a_stall_and_its_setting(
     assert f"; see {setting}" in stall.explanation
 
 
-@pytest.mark.diagonal
 @pytest.mark.parametrize("transport", ["datagram", "ordered", "tcp"])
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "besu", "raft"])
 def test_the_loss_of_all_messages_is_blamed_without_a_wait_for_the_bound(protocol, transport):

@@ -14,11 +14,7 @@ UNDER_LOAD = ("delayed-proposals", "flooding-client", "forced-view-changes")
 """Attacks under a long load, of which other files have short versions."""
 UNDER_QBFT = ("future-flood", "late-joiner", "mangled-messages")
 """``test_library_under_qbft`` holds these to their expectations."""
-LONG_FAULTS = ("asymmetric-cut", "failing-disks", "lossy-wan", "slow-primary")
-"""Faults under hundreds of payments, of which ``faults/`` and ``attacks/`` have short versions."""
-VARIANTS = ("week-seven-seats",)
-"""Scenarios that change only the network of another one."""
-FULL_SIZE_ONLY = (*RUN_ELSEWHERE, *UNDER_LOAD, *UNDER_QBFT, *LONG_FAULTS, *VARIANTS)
+FULL_SIZE_ONLY = (*RUN_ELSEWHERE, *UNDER_LOAD, *UNDER_QBFT)
 CASES = sized([name for name in NAMES if name not in FULL_SIZE_ONLY], NAMES)
 
 
