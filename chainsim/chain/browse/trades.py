@@ -181,8 +181,7 @@ def stored_trades(database: Database, state: LedgerState) -> TradeLog:
             ]
             place = receipt.height, receipt.time_us
             log.add_receipt(place, receipt.type, receipt.data, postings, state)
-    [(blocks,)] = database.select("SELECT count(*) FROM blocks")
-    if state.genesis.predecessor or blocks < state.height:
+    if state.genesis.predecessor or len(lookup.headers(database)) < state.height:
         log.count_unlisted(state)
     return log
 

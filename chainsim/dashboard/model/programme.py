@@ -129,13 +129,15 @@ class RegisterReader:
         return self._register
 
     def _read_state(self, run: LiveRun, ledger: Ledger) -> tuple[LedgerState, ContentsIndex | None]:
-        if not ledger.genesis.contracts:
+        # The state keeps every trade, so copying it would get ever slower.
+        if not (ledger.genesis.contracts or self._trades.trades):
             return LedgerState.of(ledger), None
-        # A run without contracts must not pay for this import.
+        # A run without contracts or trades must not pay for this import.
         from chainsim.dashboard.model.state_mirror import StateMirror
 
         self._mirror = self._mirror or StateMirror(ledger.genesis)
-        return self._mirror.follow(ledger, run.model.subjects), self._mirror.contents
+        state = self._mirror.follow(ledger, run.model.subjects)
+        return state, self._mirror.contents if ledger.genesis.contracts else None
 
 
 def _blocks(run: LiveRun, first: int, last: int) -> list[Block]:

@@ -1,6 +1,6 @@
-"""Follows the state of a running chain with contracts, whose tables may have any number of rows.
+"""Follows the state of a running chain, which may have any number of trades or contracts' rows.
 
-Copying such a state for each frame would take time in proportion to those rows. The mirror instead
+Copying such a state for each frame would take time in proportion to its size. The mirror instead
 compares the ledger's hash tree with the one that it saw last, which finds the changed entries
 without visiting the others. That also works across a rewind, or from one validator to another.
 """
