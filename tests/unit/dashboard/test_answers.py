@@ -7,6 +7,7 @@ import pytest
 from chainsim.dashboard.app import App
 from consensus.types import quorum_size, weak_quorum_size
 from scenarios.loader import load
+from tests.cases import sized
 from tests.unit.dashboard.support import (
     cause,
     first_line,
@@ -21,8 +22,8 @@ from tests.unit.dashboard.support import (
 
 FAST = ("consensus.signatures=fast",)
 MOMENTS = {
-    "cascading-primary-crashes": range(2_000_000, 14_000_000, 400_000),
-    "partition-heal": range(4_000_000, 14_000_000, 500_000),
+    "cascading-primary-crashes": range(2_000_000, 14_000_000, sized(800_000, 400_000)),
+    "partition-heal": range(4_000_000, 14_000_000, sized(1_000_000, 500_000)),
     "asymmetric-cut": range(2_000_000, 9_000_000, 500_000),
     "equivocating-primary": range(1_000_000, 6_000_000, 500_000),
 }

@@ -79,6 +79,7 @@ def assert_repeats(app: App, exit_code: int = 0) -> None:
         ("crash exchange-b when=executed when.count=40 for 1s", "from its event on"),
     ],
 )
+@pytest.mark.usefixtures("without_summary_runs")
 def test_a_command_shows_its_result_and_is_saved(line: str, shown: str) -> None:
     app = market()
     text = command(app, line, 5_000_000)
@@ -165,6 +166,7 @@ def test_a_verb_interrupts_skipped_hours_and_waits_for_its_crashed_sender() -> N
     assert_repeats(app)
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_a_typed_command_drops_the_shipped_expectations() -> None:
     own_expect = load("quick", purpose=Purpose.TYPED).expect
     app = App(LiveRun(load("quick"), Recorder, own_expect=own_expect), 1_000)

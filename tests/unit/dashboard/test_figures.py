@@ -51,7 +51,7 @@ def result_style(app: App) -> str:
     [small(), outage(), outage(""), load("coupon-day-partition", [*ENDS_WITH_WORK, EVEN])],
     ids=["crash", "outage", "endless-outage", "coupons"],
 )
-@pytest.mark.usefixtures("shared_runs")
+@pytest.mark.usefixtures("shared_runs", "without_trials")
 def test_final_frame_shows_the_figures_of_the_summary(scenario: Scenario, tmp_path: Path) -> None:
     app = in_view(App(live(scenario), 1_000), "consensus")
     for at_us in range(0, scenario.duration, scenario.duration // 7):

@@ -103,6 +103,7 @@ def test_stop_condition_pauses_the_run_right_after_the_matching_event() -> None:
 
 
 @pytest.mark.parametrize("label", TRIED)
+@pytest.mark.usefixtures("without_summary_runs")
 def test_saved_scenario_reproduces_the_digest_of_every_live_fault(label: str) -> None:
     run = live()
     faults = FaultSwitch(run)
@@ -127,6 +128,7 @@ def test_saved_scenario_reproduces_the_digest_of_every_live_fault(label: str) ->
     assert result.digest != baseline().digest
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_simultaneous_live_faults_are_reproduced_by_the_saved_scenario() -> None:
     run = live()
     faults = FaultSwitch(run)
@@ -225,6 +227,7 @@ def test_more_than_f_live_byzantine_nodes_drop_the_safety_expectation() -> None:
     assert (result.digest, result.exit_code) == (alone.digest, alone.exit_code)
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_honest_set_is_recomputed_when_a_live_fault_changes_the_primary() -> None:
     byzantine = (
         '[[faults]]\nkind = "byzantine"\nbehaviour = "silent"\nnode = "primary"\nat = "3800ms"'

@@ -124,6 +124,7 @@ def typed(app: App, line: str, at_us: int) -> str:
         ("programme", ["workload[0].stop=9s", "workload[0].rate=1/s"]),
     ],
 )
+@pytest.mark.usefixtures("without_summary_runs")
 def test_a_typed_rate_keeps_the_past_and_is_repeated_by_the_saved_run(name, settings) -> None:
     app = paused(load(name, [*FAST, "duration=10s", *settings]), 0)
     assert not typed(app, "sell 1,000 USD BOND from bank-a to bank-b price 99", 2 * SECOND)

@@ -11,6 +11,7 @@ from chainsim.results.figures.money.running import LOOK_AHEAD
 from chainsim.results.figures.money.totals import summarise_settlements
 from chainsim.runs.build import build
 from scenarios.loader import load, load_text
+from tests.cases import sized
 from tests.simulation.studies.screened_day import DAY
 from tests.unit.dashboard.support import (
     EVER_NS,
@@ -65,7 +66,7 @@ def test_finished_and_distant_payments_are_not_read() -> None:
 
 def test_every_frame_reads_the_market_at_its_own_moment() -> None:
     app = App(live(load("programme", ['workload[0].rate="50/s"'])), 1_000)
-    for at_us in range(1_000_000, 3_000_000, 250_000):
+    for at_us in range(1_000_000, sized(1_750_000, 3_000_000), 250_000):
         until(app.run, at_us)
         scene = app.scene()
         assert scene.market.table.until_us == scene.now_us
@@ -99,6 +100,7 @@ def test_fault_keys_act_on_the_selected_party(key: str, state: str) -> None:
     assert not any(party.absence for party in app.scene().market.parties.values())
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_crash_of_a_city_is_saved_with_the_same_digest_and_amounts(tmp_path: Path) -> None:
     app = karachi_down()
     assert " 90.66 million PKR overdue; 13.63 billion PKR waiting " in market_text(app)

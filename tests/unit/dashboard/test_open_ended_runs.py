@@ -147,7 +147,7 @@ def test_replay_of_an_interrupted_run_stops_where_it_did(events: int, tmp_path: 
     assert check.exit_code(run) == ExitCode.INTERRUPTED
 
 
-@pytest.mark.usefixtures("collector")
+@pytest.mark.usefixtures("collector", "without_summary_runs")
 @pytest.mark.parametrize("is_replay", [False, True])
 def test_rewinding_frees_earlier_executions_and_scans_nothing_older(
     is_replay: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -49,6 +49,7 @@ def test_history_has_a_past_shortfall_and_the_result_explains_its_colour() -> No
     assert "no violation found, but a warning, exit 0" in text
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_fork_and_faults_outrank_stops_and_keep_their_predicates() -> None:
     text = screen(ended(load("coalition-forks", (*FAST, "seed=44"))), 80, 24)
     history = " ".join(box(text, "history"))
@@ -106,6 +107,7 @@ def test_paused_frame_counts_the_rest_in_a_sentence_and_offers_to_play() -> None
     assert "space play" in text
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_disputed_balances_keep_their_asset_and_each_column_has_one_meaning() -> None:
     text = screen(ended(load("amnesia-beyond-f")), 80, 24)
     heading, *balances = box(text, "two ledgers")

@@ -40,6 +40,7 @@ def paused(name: str, at_us: int, *settings: str) -> App:
     ("name", "protocol"),
     [("coalition-forks", "pbft"), ("equivocating-primary", "pbft"), ("primary-crash", "qbft")],
 )
+@pytest.mark.usefixtures("without_summary_runs")
 def test_frames_at_turning_points_are_whole_and_match_the_votes(name: str, protocol: str) -> None:
     audit = Audit(load(name, [FAST, f"consensus.protocol={protocol}"]))
     assert audit.problems == []

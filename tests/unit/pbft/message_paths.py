@@ -8,8 +8,10 @@ import pytest
 
 from tests.unit.pbft.bench import Bench
 
+PATHS = ("handle-alone", "count-first")
 
-@pytest.fixture(autouse=True, params=["handle-alone", "count-first"])
+
+@pytest.fixture(autouse=True, params=PATHS)
 def message_path(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """Selects the path for every bench that the test creates, including those of subclasses."""
     monkeypatch.setattr(Bench, "uses_fast_path", request.param == "count-first")

@@ -6,17 +6,23 @@ disk), and boots from the bytes there. It must never contradict
 what it signed before, and the network must agree and go on.
 """
 
+from itertools import product
+
 import pytest
 
 from tests.cases import sized
 from tests.unit.pbft.cutting_bench import effects_of, hosts, play
+from tests.unit.pbft.message_paths import PATHS
 
 pytestmark = pytest.mark.slow
 
+CUTS = [("r0", 4, 1), ("r1", 4, 1), ("r2", 4, 1), ("r1", 7, 19), ("r2", 7, 23)]
+ALL_CUTS = [(path, *cuts) for path, cuts in product(PATHS, CUTS)]
+SAMPLE = [("count-first", "r0", 4, 1), ("count-first", "r1", 4, 1), ("handle-alone", "r1", 7, 19)]
+
 
 @pytest.mark.parametrize(
-    ("victim", "n", "step"),
-    [("r0", 4, 1), ("r1", 4, 1), ("r1", 7, 19), *sized([], [("r2", 4, 1), ("r2", 7, 23)])],
+    ("message_path", "victim", "n", "step"), sized(SAMPLE, ALL_CUTS), indirect=["message_path"]
 )
 def test_rule_23_replica_crashed_after_any_effect_recovers_without_conflicting_votes(
     victim: str, n: int, step: int

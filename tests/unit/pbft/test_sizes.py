@@ -9,6 +9,7 @@ import pytest
 
 from consensus.messages import Checkpoint, Prepare
 from consensus.types import max_faulty, quorum_size
+from tests.cases import sized
 from tests.unit.pbft.bench import Bench
 
 SIZES = (1, 2, 3, 4, 5, 6, 7, 8, 10, 13, 16, 31, 64, 65, 100)
@@ -51,7 +52,7 @@ def test_rule_01_fault_free_decision_sends_the_exact_number_of_messages(n: int) 
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("n", CAN_LOSE_ONE)
+@pytest.mark.parametrize("n", [n for n in CAN_LOSE_ONE if n <= sized(65, 100)])
 def test_rule_14_a_crashed_primary_is_replaced(n: int) -> None:
     bench = Bench(n)
     bench.crash("r0")

@@ -11,6 +11,8 @@ from consensus.accountability.sign_guard import statement
 from consensus.effects import Effect
 from consensus.messages import Message
 from consensus.pbft.core import GUARDED
+from tests.cases import sized
+from tests.unit.pbft.message_paths import PATHS
 from tests.unit.pbft.transfer_bench import SECOND, TransferBench
 
 pytestmark = pytest.mark.slow
@@ -88,6 +90,7 @@ def play(after: int) -> Cutting:
     return bench
 
 
+@pytest.mark.parametrize("message_path", sized(["count-first"], PATHS), indirect=True)
 def test_rule_23_replica_crashed_at_any_point_of_a_transfer_recovers_consistently() -> None:
     plenty = 1_000_000
     whole = play(plenty)
