@@ -191,7 +191,7 @@ def test_compare_html_has_full_digests_and_marks_differing_rows(
     assert digest in html
     assert '<tr class="differs" data-row="scenario network.jitter">' in html
     assert '<tr class="" data-row="run seed">' in html
-    assert '<th scope="col">network jitter 0.3</th>' in html
+    assert '<th scope="col">jitter 0.3</th>' in html
 
 
 def test_the_top_of_the_page_has_the_uptime_even_where_it_is_equal(runs: list[str]) -> None:
