@@ -36,10 +36,10 @@ from scenarios.schema import Scenario
 SHARES: Final = {
     "lists": 60_000,
     "assets": 20_000,
-    "contracts": 35_000,
-    "accounts and parties": 230_000,
+    "contracts": 25_000,
+    "accounts and parties": 215_000,
     "blocks": 150_000,
-    "transactions": 250_000,
+    "transactions": 240_000,
 }
 """The budget of compressed bytes for each kind of screen. Base64 adds a third, so the total stays
 below 1 MB."""
