@@ -264,6 +264,7 @@ def test_isolated_validator_receives_nothing_while_the_others_do() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_summary_runs")
 def test_high_loss_of_a_saved_run_is_doubted_only_if_an_override_sets_it(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:

@@ -37,6 +37,7 @@ def write_log(name, payer, day=11):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_summary_runs")
 def test_the_findings_are_those_worked_out_by_hand_and_only_they_are_confirmed(chainsim):
     result = json.loads(chainsim(*STRESS, "--json").stdout)
     [section] = result["findings"]["sections"]

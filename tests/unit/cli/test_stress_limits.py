@@ -23,6 +23,7 @@ def verdicts(limits):
     return [(limit["figure"], limit["verdict"], limit["value"]) for limit in limits]
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 def test_a_breach_is_confirmed_fails_the_test_also_when_resumed_and_fails_a_run(chainsim):
     limits = "value held up <= 7199.99 EUR", "failed value == 0 EUR", "late value >= 0 EUR"
     Path("market.toml").write_text(market(*limits))

@@ -95,6 +95,7 @@ def _program(text):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_summary_runs")
 def test_the_command_of_each_worst_row_gives_its_figures(chainsim, monkeypatch):
     forget_shared_runs()  # this test counts the baselines
     baselines, run = [], Play.play

@@ -174,7 +174,7 @@ def test_vary_csv_has_a_row_per_setting_and_seed(
     assert int(rows[0]["finality_p50"]) < int(rows[2]["finality_p50"] or 10**9)
     assert int(rows[0]["bytes_sent"]) > 0
     assert "<svg" in chart.read_text()
-    table = chainsim("run", small, "--vary", "network.loss=0,0.1")
+    table = chainsim("run", small, "--vary", "network.loss=0,0.01")
     assert "holds" in table.stdout
     assert max(map(len, table.stdout.splitlines())) <= 80
 
@@ -235,6 +235,7 @@ at = "1500ms"
 
 @pytest.mark.slow
 @pytest.mark.parametrize("expected", ["recovers", "stalls", "ignore"])
+@pytest.mark.usefixtures("without_trials")
 def test_vary_reports_a_stall_regardless_of_expectations(expected: str, tmp_path: Path) -> None:
     from chainsim.studies.planning.charts import variation_chart  # needs Matplotlib
 

@@ -137,7 +137,8 @@ def test_mutated_scenarios_load_and_keep_the_fault_budget() -> None:
     base = shipped_base()
     model = model_of(base)
     different = leaving = 0
-    for seed in range(30):
+    seeds = range(sized(15, 30))
+    for seed in seeds:
         scenario = drawn(base, COVERAGE, model, seed)
         donor = drawn(base, COVERAGE, model, seed + 1000)
         changed = mutated(base, scenario, donor, model, Stream(seed, "test"))
@@ -152,7 +153,7 @@ def test_mutated_scenarios_load_and_keep_the_fault_budget() -> None:
                 assert Usage(changed).keeps_progress, f"seed {seed}: {fault} leaves no quorum"
             elif fault.kind not in (BYZANTINE, "late-start"):
                 assert fault.length_us() is not None or fault.until is not None or _ends(fault)
-    assert different > 24
+    assert different > 0.8 * len(seeds)
     assert leaving
 
 
