@@ -65,6 +65,9 @@ class OpenRequests:
         self.load: Final = LoadLog()
         self._held: Final[set[object]] = set()
         """The plan's steps that are due, but wait for earlier ones before they are offered."""
+        self._plan: Final = simulation.plan
+        self._held_in_verbs: Final[set[object]] = set()
+        """Those of them that belong to *verbs*, such as ``pay``, which run one after the other."""
         self._ended_us: Final = times()
         self._waits_us: Final = times()
         """The wait of each request that is final or given up, in the order of ``_ended_us``."""
@@ -108,14 +111,14 @@ class OpenRequests:
 
     def _excused(self, now_us: int) -> int:
         """The part of the backlog that is no overload: the requests of clients that are absent or
-        censored, and the steps that may wait for them."""
+        censored, the steps that may wait for them, and verbs that wait for their turn."""
         # A client that has just returned still has its backlog.
         recent_us = max(0, now_us - MIN_WINDOW_US)
         count = sum(1 for _ in self._service.censors.kept_out())
         for client, requests in self._open_by_client.items():
             if self._absences.excused_until_us(client) > recent_us:
                 count += len(requests)
-        return count + len(self._held) if count else 0
+        return count + len(self._held if count else self._held_in_verbs)
 
     @property
     def last_final_us(self) -> int:
@@ -148,7 +151,7 @@ class OpenRequests:
     def _on_offered(self, record: records.Offered) -> None:
         if request := self._requests.rows.get((record.node, record.ticket)):
             if record.step in self._held:
-                self._held.remove(record.step)
+                self._unhold(record.step)
             else:
                 self.load.arrived_us.append(record.at_us)
             ticket = record.node, record.ticket
@@ -162,13 +165,19 @@ class OpenRequests:
     def _on_held(self, record: records.Held) -> None:
         if record.step not in self._held:
             self._held.add(record.step)
+            if record.step < len(self._plan) and self._plan[record.step].verb:
+                self._held_in_verbs.add(record.step)
             self.load.arrived_us.append(record.at_us)
 
     def _release(self, record: records.Offered | records.Dropped) -> None:
         """Takes a held step off the backlog, because it won't become a request."""
         if record.step in self._held:
-            self._held.remove(record.step)
+            self._unhold(record.step)
             self.load.leave(record.at_us)
+
+    def _unhold(self, step: object) -> None:
+        self._held.remove(step)
+        self._held_in_verbs.discard(step)
 
     def _on_refused(self, record: records.Refused) -> None:
         request = self._requests.rows.get((record.node, record.ticket))

@@ -37,6 +37,14 @@ def test_the_peak_wait_is_the_longest_wait_of_the_summary(at, faults, is_long) -
 
 
 @pytest.mark.slow
+def test_payments_that_wait_for_their_turn_at_one_sender_are_no_overload() -> None:
+    step = '{{ at = "{}ms", pay = "1 USD", from = "alice", to = "bob" }}'
+    payments = ", ".join(step.format(3_000 + 100 * number) for number in range(20))
+    app = ended(load_text(PAYMENTS.format(faults="", payments=payments)))
+    assert app.scene().overloads == []
+
+
+@pytest.mark.slow
 def test_the_network_is_not_healthy_until_the_backlog_of_an_overload_has_cleared() -> None:
     # The time-out is so long that no request is late, and so the service is never saturated.
     stages = "[{for='1s',rate='5/s'},{for='4s',rate='28/s'},{for='9s',rate='5/s'}]"
