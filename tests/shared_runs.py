@@ -1,10 +1,13 @@
-"""A pytest plugin: tests share equal baselines, and leave out follow-up runs that they don't read.
+"""A pytest plugin: tests share equal runs, and leave out follow-up runs that they don't read.
 
 A baseline is the run without faults, with which ``expect.beside`` compares. It depends only on its
-scenario, unless a test patches the simulator.
+scenario, unless a test patches the simulator. A probe is the short run in which a stress test
+measures an outage. It has no business, so markets that differ only in their payments share it.
 """
 
 from collections import deque
+from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 import pytest
@@ -12,35 +15,51 @@ import pytest
 from chainsim.runs.follow_ups import baseline as baselines
 from chainsim.runs.follow_ups.needs import for_scenario
 from chainsim.simulation.patching import code_is_unpatched
-from scenarios.schema import Scenario
+from chainsim.studies.stress.screening.probe import FaultProbe
+from scenarios.plan.newcomers import without_business
 
-_BASELINES: deque[tuple[Scenario, Any]] = deque(maxlen=32)
-"""The latest scenarios with their baselines. Scenarios can be compared, but not all be hashed."""
+type Results = deque[tuple[object, Any]]
+"""The latest inputs with their results. Scenarios can be compared, but not all be hashed."""
+
+_BASELINES: Results = deque(maxlen=32)
+_PROBES: Results = deque(maxlen=64)
 
 
 def forget_shared_runs() -> None:
-    """Makes the next baselines run, whichever tests came before."""
+    """Makes the next baselines and probes run, whichever tests came before."""
     _BASELINES.clear()
+    _PROBES.clear()
+
+
+def _recall_or_run[T](results: Results, inputs: object, run: Callable[[], T]) -> T:
+    if not code_is_unpatched():  # a mutant changes the result
+        return run()
+    for index, (known, result) in enumerate(results):
+        if known == inputs:
+            del results[index]  # it moves to the front, so that results in use stay
+            results.appendleft((known, result))
+            return result
+    result = run()
+    results.appendleft((inputs, result))
+    return result
 
 
 @pytest.fixture
 def shared_runs(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Reuses equal baselines. Not for tests that count, interrupt or patch them."""
-    run_undisturbed = baselines.run_undisturbed
+    """Reuses equal baselines and probes. Not for tests that count, interrupt or patch them."""
+    run_undisturbed, run_probe = baselines.run_undisturbed, FaultProbe._run
 
     def baseline(scenario, progress, *, memoise=True):
-        if not code_is_unpatched():  # a mutant changes the result
-            return run_undisturbed(scenario, progress, memoise=memoise)
-        for index, (known, result) in enumerate(_BASELINES):
-            if known == scenario:
-                del _BASELINES[index]  # it moves to the front, so that baselines in use stay
-                _BASELINES.appendleft((known, result))
-                return result
-        result = run_undisturbed(scenario, progress, memoise=memoise)
-        _BASELINES.appendleft((scenario, result))
-        return result
+        run = partial(run_undisturbed, scenario, progress, memoise=memoise)
+        return _recall_or_run(_BASELINES, scenario, run)
+
+    def probe(self, faults, times_us, duration_us):
+        market, arguments = self._market, (faults, tuple(times_us), duration_us)
+        network = without_business(market.scenario), market.genesis, list(market.clients.items())
+        return _recall_or_run(_PROBES, (arguments, network), partial(run_probe, self, *arguments))
 
     monkeypatch.setattr(baselines, "run_undisturbed", baseline)
+    monkeypatch.setattr(FaultProbe, "_run", probe)
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ from chainsim.studies.planning.measuring import measure
 from chainsim.studies.stress.screening.rows import Screening, screen_tasks
 from tests.simulation.studies.order_market import PAYMENT, SALE, market
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 ORDERS = {
     "freeze": ({"freeze": "alder"}, {"unfreeze": "alder"}),

@@ -30,6 +30,8 @@ from tests.unit.studies.designs.small_designs import (
     setting,
 )
 
+pytestmark = pytest.mark.usefixtures("shared_runs")
+
 MINUTE_US = 60_000_000
 ATTACKS = (
     Question.CAN_HALT,

@@ -13,6 +13,8 @@ from chainsim.studies.stress.screening.rows import Screening
 from chainsim.studies.stress.worst_losses import run_worst_losses
 from tests.unit.cli.stress_market import MARKET, log
 
+pytestmark = pytest.mark.usefixtures("shared_runs")
+
 SECOND_US, HOUR_US = 1_000_000, 3_600_000_000
 DAY = log(
     ("11:00:00", "cedar", "birch", 70, "11:45:00"),
