@@ -103,7 +103,7 @@ def steady_with(name):
 
 
 @pytest.mark.parametrize("name", sized(SAMPLED, DISTURBANCES))
-@pytest.mark.usefixtures("shared_runs")
+@pytest.mark.usefixtures("shared_runs", "without_summary_runs")
 def test_each_temporary_fault_gives_the_results_of_separate_runs(branches, name):
     assert branches(steady_with(name)) == (name not in SEPARATE)
 
@@ -149,6 +149,7 @@ def test_a_setting_that_matters_from_the_start_gets_a_separate_baseline(branches
         ("consensus.protocol=chainsim.examples.paxos:Paxos",),
     ],
 )
+@pytest.mark.usefixtures("without_trials")
 def test_a_branched_baseline_gives_the_results_of_a_separate_one(branches, settings):
     assert branches(load(STEADY, settings))
 

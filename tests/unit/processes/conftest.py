@@ -15,7 +15,9 @@ from tests.unit.processes.network import Network
 
 
 @pytest.fixture
-async def network(tmp_path, nursery, autojump_clock, monkeypatch) -> Network:
+async def network(
+    tmp_path, nursery, autojump_clock, monkeypatch, shared_signature_verdicts
+) -> Network:
     assert trio.lowlevel.current_clock() is autojump_clock, "the test must name it, too"
     return Network(tmp_path / "net", nursery, autojump_clock, monkeypatch)
 

@@ -1,5 +1,7 @@
 """Rules 12 and 13: a replica never contradicts its own signatures, whenever it crashes."""
 
+from itertools import product
+
 import pytest
 
 from consensus.effects import Broadcast, Persist
@@ -7,8 +9,14 @@ from consensus.qbft.core import SignGuard
 from consensus.qbft.messages import Commit, Prepare, RoundChange
 from consensus.qbft.records import AcceptedRecord, PreparedRecord, RoundChangeRecord
 from consensus.qbft.replica import Replica
+from tests.cases import sized
 from tests.unit.pbft.cutting_bench import Cutting, effects_of, hosts, play
+from tests.unit.pbft.message_paths import PATHS
 from tests.unit.qbft.bench import SECOND, Bench, said
+
+CUTS = [("r0", 4, 1), ("r1", 4, 1), ("r2", 7, 23)]
+ALL_CUTS = [(path, *cuts) for path, cuts in product(PATHS, CUTS)]
+SAMPLE = [("count-first", "r0", 4, 1), ("handle-alone", "r1", 4, 1), ("handle-alone", "r2", 7, 23)]
 
 
 class CuttingQbft(Cutting):
@@ -19,7 +27,9 @@ class CuttingQbft(Cutting):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("victim", "n", "step"), [("r0", 4, 1), ("r1", 4, 1), ("r2", 7, 23)])
+@pytest.mark.parametrize(
+    ("message_path", "victim", "n", "step"), sized(SAMPLE, ALL_CUTS), indirect=["message_path"]
+)
 def test_rule_12_replica_crashed_after_any_effect_recovers_without_conflicting_votes(
     victim: str, n: int, step: int
 ) -> None:

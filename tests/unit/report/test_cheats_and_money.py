@@ -10,7 +10,7 @@ from scenarios import loader
 from tests.unit.report.conftest import recorded
 from tests.unit.report.reader import Reader
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_figures", "without_summary_runs")]
 
 
 def observed_run(place, name):
