@@ -18,11 +18,14 @@ from chainsim.results.values.money.totals import Curve, Settlements
 from chainsim.results.wording.settlements import format_rounded_amount
 from chainsim.support.text.foreign import sanitise_text
 from chainsim.support.text.moments import Clock
-from scenarios.values.units import MINUTE_US
+from scenarios.values.units import MINUTE_US, SECOND_US
 
 _TOP_PX: Final = 16
 _BOTTOM_PX: Final = 130
-_STEPS_IN_MINUTES: Final = (1, 2, 5, 15, 30, 60, 120, 180, 240, 360)
+_STEPS_US: Final = (
+    *(seconds * SECOND_US for seconds in (1, 2, 5, 10, 15, 30)),
+    *(minutes * MINUTE_US for minutes in (1, 2, 5, 15, 30, 60, 120, 180, 240, 360)),
+)
 _MAX_TICKS: Final = 5
 """The number of labels on an axis; more clock times would touch on a phone."""
 
@@ -92,6 +95,5 @@ def _levels(highest: int) -> range:
 
 def _time_ticks(from_us: int, to_us: int) -> range:
     """Returns the ticks of the time axis, at a round interval from the start of the curve."""
-    steps_us = [minutes * MINUTE_US for minutes in _STEPS_IN_MINUTES]
-    fitting_us = (step_us for step_us in steps_us if (to_us - from_us) // step_us < _MAX_TICKS)
-    return range(from_us, to_us + 1, next(fitting_us, steps_us[-1]))
+    fitting_us = (step_us for step_us in _STEPS_US if (to_us - from_us) // step_us < _MAX_TICKS)
+    return range(from_us, to_us + 1, next(fitting_us, _STEPS_US[-1]))

@@ -55,21 +55,32 @@ class _Settled:
 
 
 def settled_value_curves(
-    table: SettlementTable, undisturbed: SettlementTable, valuation: Valuation, clock: Clock
+    table: SettlementTable,
+    undisturbed: SettlementTable,
+    valuation: Valuation,
+    clock: Clock,
+    end_us: int,
 ) -> Iterator[Curve]:
     """Yields a curve for each of the table's ``hold_ups``, if days last 24 hours and anything
-    settles."""
+    settles. ``end_us`` is the end of the run."""
     if not clock.is_real:
         return
     for hold_up in table.hold_ups:
         actual = _Settled(table, hold_up.asset, valuation)
         baseline = _Settled(undisturbed, hold_up.asset, valuation)
-        if baseline.times_us and (curve := _curve(table, hold_up, actual, baseline, clock)):
+        if not baseline.times_us:
+            continue
+        if curve := _curve(table, hold_up, actual, baseline, clock, end_us):
             yield curve
 
 
 def _curve(
-    table: SettlementTable, hold_up: HoldUp, actual: _Settled, baseline: _Settled, clock: Clock
+    table: SettlementTable,
+    hold_up: HoldUp,
+    actual: _Settled,
+    baseline: _Settled,
+    clock: Clock,
+    end_us: int,
 ) -> Curve | None:
     day = _chosen_day(hold_up, baseline, clock)
     times_us = [at_us for at_us in (*actual.times_us, *baseline.times_us) if at_us in day]
@@ -78,12 +89,14 @@ def _curve(
     # The curve spans the opening hours, and the whole hours outside them in which value settles.
     from_us = min(times_us) - (min(times_us) - day.start) % HOUR_US
     to_us = max(times_us) - (max(times_us) - day.start) % HOUR_US + HOUR_US
+    # The last of those hours ends with the run, which may have taken only seconds.
+    to_us = min(to_us, max(end_us, *times_us))
     close_us = None
     if (hours := table.clock.hours) and day.start in clock.timetable:
         opening_us, close_us = hours.of_day_at(day.start)
         if min(times_us) >= opening_us:
             from_us = opening_us
-        if max(times_us) < close_us:
+        if opening_us <= max(times_us) < close_us:
             to_us = close_us
     # A flat line after the end of the run would claim that nothing settles then.
     to_us = min(to_us, day[-1], table.until_us)
