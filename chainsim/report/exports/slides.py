@@ -1,8 +1,8 @@
 """Slide-sized charts of throughput and waiting times, for one run or several side by side.
 
-The three charts show requests answered per second, the longest wait over time, and the share of
-requests answered within a given wait. Each has a one-sentence caption. Matplotlib draws them, so no
-browser is needed.
+Three charts show requests answered per second, the longest wait over time, and the share of
+requests answered within a given wait. If money failed, was late or was delayed, a chart of it comes
+first. Each has a one-sentence caption. Matplotlib draws them, so no browser is needed.
 """
 
 import textwrap
@@ -17,6 +17,7 @@ from matplotlib.figure import Figure
 from chainsim.report.drawing import figure_files
 from chainsim.report.drawing.figure_files import escape_for_matplotlib, own_settings
 from chainsim.report.drawing.style import SERIES, time_unit
+from chainsim.report.exports.money_slide import RunMoney, draw_money, has_setbacks, setbacks_phrase
 from chainsim.report.replay.observed import read_summary, recorded_requests
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.network.faults import drawn_faults, drawn_span
@@ -64,15 +65,22 @@ class Chart(msgspec.Struct, frozen=True):
 
 @own_settings()
 def charts(runs: Sequence[Run]) -> list[Chart]:
-    """Draws the presentation charts of the runs' request rates and waiting times, with captions."""
-    return [_chart(name, runs) for name in CHARTS]
+    """Draws the presentation charts of the runs, with captions."""
+    drawn = [_chart(name, runs) for name in CHARTS]
+    if any(has_setbacks(run.summary) for run in runs):
+        drawn.insert(0, _money_chart(runs))
+    return drawn
 
 
 def files_of(target: Path) -> list[Path]:
-    """The files that ``write`` makes: a PDF itself, or else one image for each chart."""
+    """The files that ``write`` may make: a PDF itself, or else one image for each chart."""
     if target.suffix.lower() == ".pdf":
         return [target]
-    return [target.with_name(f"{target.stem}-{name}{target.suffix}") for name in CHARTS]
+    return [_image_path(target, name) for name in ("money", *CHARTS)]
+
+
+def _image_path(target: Path, chart_name: str) -> Path:
+    return target.with_name(f"{target.stem}-{chart_name}{target.suffix}")
 
 
 @own_settings()
@@ -86,7 +94,7 @@ def write(runs: Sequence[Run], target: Path) -> list[Path]:
     if target.suffix.lower() == ".pdf":
         figure_files.write_pdf([chart.figure for chart in drawn], target)
         return [target]
-    paths = files_of(target)
+    paths = [_image_path(target, chart.name) for chart in drawn]
     for chart, path in zip(drawn, paths, strict=True):
         figure_files.write(chart.figure, path)
     return paths
@@ -101,21 +109,32 @@ def _chart(name: str, runs: Sequence[Run]) -> Chart:
     axes.grid(alpha=0.3)
     axes.spines[["top", "right"]].set_visible(False)
     axes.legend(frameon=False, loc="upper left", bbox_to_anchor=(0, -0.12), ncols=2)
-    if len(runs) == 1:
-        sentence = caption(runs[0].summary)
-        sentence = f"{sentence[0].upper()}{sentence[1:]}"
-    else:
-        sentence = "; ".join(f"{run.label}: {caption(run.summary)}" for run in runs)
-    return Chart(name, f"{sentence}.", figure)
+    return Chart(name, _sentence(runs, caption), figure)
+
+
+def _money_chart(runs: Sequence[Run]) -> Chart:
+    figure = Figure(figsize=SIZE, layout="constrained")
+    draw_money(figure, [RunMoney(_legend_label(run), run.summary.money) for run in runs])
+    return Chart("money", _sentence(runs, _money_caption), figure)
+
+
+def _sentence(runs: Sequence[Run], caption: Callable[[RunSummary], str]) -> str:
+    """Joins the captions of the runs; that of a single run needs no label."""
+    if len(runs) > 1:
+        return "; ".join(f"{run.label}: {caption(run.summary)}" for run in runs) + "."
+    words = caption(runs[0].summary)
+    return f"{words[0].upper()}{words[1:]}."
+
+
+def _legend_label(run: Run) -> str:
+    return escape_for_matplotlib(textwrap.fill(run.label, LABEL_WIDTH))
 
 
 def _line_styles(runs: Sequence[Run], alone: str) -> Iterator[tuple[Run, dict[str, Any]]]:
     """Pairs each run with Matplotlib's options for its curve. Each curve is labelled with its run's
     name, or with the text ``alone`` if there is only one run."""
     for run, colour, dash in zip(runs, cycle(SERIES), cycle(DASHES)):
-        label = (
-            escape_for_matplotlib(textwrap.fill(run.label, LABEL_WIDTH)) if len(runs) > 1 else alone
-        )
+        label = _legend_label(run) if len(runs) > 1 else alone
         yield run, {"color": colour, "linestyle": dash, "linewidth": 2.2, "label": label}
 
 
@@ -213,9 +232,15 @@ def _draw_shares(axes: Any, runs: Sequence[Run]) -> None:
     axes.set_ylabel("% of transactions answered")
 
 
+def _money_caption(summary: RunSummary) -> str:
+    return setbacks_phrase(summary) or "no settlement failed, was late or was delayed"
+
+
 def _rates_caption(summary: RunSummary) -> str:
     work = summary.transactions
-    return f"{work.final:,} of {max(work.offered, work.submitted):,} transactions were answered"
+    words = f"{work.final:,} of {max(work.offered, work.submitted):,} transactions were answered"
+    # A slide may be shown alone, and a refusal or a late result is an answer too.
+    return f"{words}, but {setbacks_phrase(summary)}" if has_setbacks(summary) else words
 
 
 def _shares_caption(summary: RunSummary) -> str:
