@@ -1,5 +1,7 @@
 """The report's charts and tables of contracts, in an offline browser."""
 
+import re
+
 import pytest
 
 import chainsim
@@ -13,6 +15,13 @@ pytest.importorskip("playwright.sync_api", reason="the extra `browser-test` driv
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(CHROMIUM is None, reason="no Chromium here")]
 
+PLACE_ON_FIRST_CHART = f"""(at_s) => {{
+    const view = Bokeh.index.find_one({NAMED}("till.total"));
+    const box = view.canvas_view.el.getBoundingClientRect();
+    return [box.x + view.frame.x_scale.compute(at_s), box.y + view.frame.bbox.y_range.start + 9];
+}}"""
+"""Script that returns the screen position of a time."""
+
 
 def test_figures_are_drawn_and_a_long_table_is_cut_searched_and_shown_as_text(browser, tmp_path):
     from chainsim.report.pages.page import page
@@ -25,9 +34,15 @@ def test_figures_are_drawn_and_a_long_table_is_cut_searched_and_shown_as_text(br
     report = tmp_path / "report.html"
     report.write_text(page(observe(run.scenario, run.folder)), encoding="utf-8")
     visit = Visit(browser.new_context(offline=True).new_page(), report.as_uri())
-    assert visit.page.locator("#figure-contracts canvas").first.is_visible()
+    assert visit.page.locator("#figure-contracts-0 canvas").first.is_visible()
     levels = f"[...{NAMED}('till.total').renderers[0].data_source.data.y]"
     assert visit.page.evaluate(levels) == [0, 0, 1, 1, 3, 3]
+    place = visit.page.locator("[id^=figure-contracts][aria-label^='till.total ']")
+    place.scroll_into_view_if_needed()
+    # Near its end, a level's tooltip still gives its own value and the time at which it began.
+    visit.page.mouse.move(*visit.page.evaluate(PLACE_ON_FIRST_CHART, 1.9))
+    tooltip = visit.page.locator(".bk-tooltip-content").first.inner_text(timeout=60_000)
+    assert re.search(r"till.total:\s+1.00 USD\s+since:.*\b0?1\.\d{6}", tooltip, re.DOTALL)
 
     assert "and 110 more" in visit.page.inner_text("#contracts")
     visit.page.fill("#explorer input", "notes <img")

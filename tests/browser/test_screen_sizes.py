@@ -25,6 +25,20 @@ FAULTS = [
     {"kind": "byzantine", "behaviour": "conflicting-votes", "node": "v2", "at": "10s"},
 ]
 
+A4_WIDTH, A4_HEIGHT = 704, 1031
+"""The paper inside its margins, in pixels."""
+ADD_WIDE_TABLE = """() => document.querySelector("main").insertAdjacentHTML("beforeend",
+    `<div id="wide" class="scroll"><table><tr>${"<td>1,000,000,000</td>".repeat(10)}</table></div>`
+)"""
+MEASURE_PRINTOUT = """() => {
+    const all = (selector) => [...document.querySelectorAll(selector)];
+    return {
+        fonts: all("table *").map((part) => parseFloat(getComputedStyle(part).fontSize)),
+        tables: all(".scroll > table").map((table) => table.offsetWidth),
+        charts: all("figure").map((figure) => figure.offsetHeight),
+    };
+}"""
+
 at_both_widths = pytest.mark.parametrize("width", [390, 1280])
 
 
@@ -184,3 +198,22 @@ def test_the_printout_has_holders_proofs_the_scenario_and_the_diagrams_key(visit
     visit.page.emulate_media(media="screen")
     assert missing == []
     assert "ash/second" in holders
+
+
+@at_both_widths
+def test_charts_and_tables_fit_the_paper_without_toolbars_or_small_type(visit: Visit) -> None:
+    page = visit.page
+    page.evaluate(ADD_WIDE_TABLE)
+    page.evaluate("dispatchEvent(new Event('beforeprint'))")
+    page.emulate_media(media="print")
+    printed = page.evaluate(MEASURE_PRINTOUT)
+    toolbars = [toolbar.is_visible() for toolbar in page.locator(".bk-Toolbar").all()]
+    page.emulate_media(media="screen")
+    page.evaluate(
+        "document.getElementById('wide').remove(); dispatchEvent(new Event('afterprint'))"
+    )
+    page.evaluate(REDRAW)
+    assert set(toolbars) == {False}
+    assert min(printed["fonts"]) >= 8 * 96 / 72
+    assert max(printed["tables"]) <= A4_WIDTH
+    assert max(printed["charts"]) <= A4_HEIGHT

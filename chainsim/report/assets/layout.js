@@ -30,6 +30,17 @@ function stackWideTables(root) {
   }
 }
 
+// One table that is wider than the paper makes the browser shrink every page. The browser decides
+// that as it applies the rules for print, so they are applied for a moment beforehand.
+function stackTablesForPaper(root) {
+  const rules = [...document.querySelector("style").sheet.cssRules].filter((rule) => rule.media?.mediaText === "print");
+  const position = [scrollX, scrollY];
+  for (const rule of rules) rule.media.mediaText = "all";
+  stackWideTables(root);
+  for (const rule of rules) rule.media.mediaText = "print";
+  scrollTo(...position);
+}
+
 // Moves the labels that `style.labels` drew into the chart's frame. It hides those that are wider
 // than the frame, that would cover an earlier one, or whose point is out of view.
 function placeLabels(view, renderers) {
@@ -82,13 +93,16 @@ function fitPage() {
     if (innerWidth !== width) stackWideTables(main);  // a phone's height changes while it scrolls
     width = innerWidth;
   });
-  // Charts can't be redrawn in time for printing, so they keep their width, and are scaled down.
-  const PAPER_WIDTH = 690;
+  addEventListener("beforeprint", () => stackTablesForPaper(main));
+  addEventListener("afterprint", () => stackWideTables(main));
+  // Charts can't be redrawn in time for printing, so they keep their size, and are scaled down to
+  // fit one page. The height leaves room for a heading on A4 and on US Letter.
+  const PAPER_WIDTH = 690, PAPER_HEIGHT = 780;
   const observer = new ResizeObserver((entries) => {
     if (matchMedia("print").matches) return;
     for (const {target, contentRect} of entries) {
       target.style.setProperty("--drawn-width", `${contentRect.width}px`);
-      target.style.setProperty("--paper", Math.min(1, PAPER_WIDTH / contentRect.width));
+      target.style.setProperty("--paper", Math.min(1, PAPER_WIDTH / contentRect.width, PAPER_HEIGHT / contentRect.height));
     }
   });
   for (const drawing of main.querySelectorAll(".drawing")) observer.observe(drawing);

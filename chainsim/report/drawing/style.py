@@ -75,6 +75,9 @@ WRAPPING_LEGEND: Final = """
 """
 """The style sheet that wraps a legend to the frame's width, which ``layout.js`` sets."""
 
+UNPRINTED: Final = "@media print { :host { visibility: hidden !important; } }"
+"""The style sheet of a toolbar, which the page's own sheet can't reach."""
+
 MAX_BOXES: Final = 3_000
 """Limit on boxes of one kind per figure, so that flapping faults can't bloat the page."""
 
@@ -128,6 +131,7 @@ def empty_plot(height: int, label: str, **options: Any) -> Any:
         **options,
     )
     drawn.toolbar.logo = None
+    drawn.toolbar.stylesheets = [UNPRINTED]
     drawn.outline_line_color = None
     drawn.grid.grid_line_color = GRID
     # An axis leaves out the labels for which a narrow window has no room.

@@ -11,29 +11,34 @@ from chainsim.report.drawing.figure_files import own_settings, write
 from chainsim.results.values.steady_load import ServedLoad
 from scenarios.values.units import SECOND_US
 
-SIZE: Final = (8, 6)
-"""The size for each load, in inches."""
+PANEL_SIZE: Final = (8, 2.4)
+"""The size of each panel, in inches."""
 
 
 @own_settings()
 def draw(loads: Sequence[ServedLoad], target: Path) -> None:
     """Saves the chart in the format of the file's extension. Raises ``Refused``."""
-    width, height = SIZE
-    figure = Figure(figsize=(width, height * len(loads)), layout="constrained")
-    rows = figure.subplots(2 * len(loads), 1, sharex=True).reshape(-1, 2)
+    write(plot_loads(loads), target)
+
+
+def plot_loads(loads: Sequence[ServedLoad]) -> Figure:
+    """Plots the panels of all loads above one time axis."""
+    panels = [(load, panel) for load in loads for panel in load_series.panels(load)]
+    width, height = PANEL_SIZE
+    figure = Figure(figsize=(width, height * len(panels)), layout="constrained")
+    rows = figure.subplots(len(panels), 1, sharex=True)
     start_s = min(load.stages[0].from_us for load in loads) / SECOND_US
-    for load, pair in zip(loads, rows, strict=True):
-        times_s = [at_s - start_s for at_s in load_series.times_s(load)]
+    for axes, (load, panel) in zip(rows, panels, strict=True):
         if loads[1:]:
-            pair[0].set_title(f"workload[{load.workload}]")
-        for axes, panel in zip(pair, load_series.panels(load), strict=True):
-            for (name, values), dash in zip(panel.lines.items(), ("--", "-"), strict=True):
-                axes.plot(times_s, values, dash, label=name)
-            for end_s in load_series.stage_ends_s(load):
-                axes.axvline(end_s - start_s, color="grey", linestyle=":")
-            axes.set_ylabel(panel.label)
-            axes.set_ylim(bottom=0)
-            axes.grid(alpha=0.3, axis="y")
-            axes.legend()
-    rows[-1][-1].set_xlabel("seconds since the load began; a dotted line ends each stage")
-    write(figure, target)
+            axes.set_title(f"workload[{load.workload}]")
+        for line in panel.lines:
+            times_s = [at_s - start_s for at_s in line.times_s]
+            axes.plot(times_s, line.values, linestyle=line.dash, label=line.name)
+        for end_s in load_series.stage_ends_s(load):
+            axes.axvline(end_s - start_s, color="grey", linestyle=":")
+        axes.set_ylabel(panel.label)
+        axes.set_ylim(bottom=0)
+        axes.grid(alpha=0.3, axis="y")
+        axes.legend()
+    rows[-1].set_xlabel("seconds since the load began; a dotted line ends each stage")
+    return figure

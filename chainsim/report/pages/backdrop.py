@@ -12,12 +12,21 @@ from chainsim.report.replay.observed import Observed
 from chainsim.report.wording.network.faults import drawn_faults, drawn_span
 from chainsim.report.wording.network.settings_changes import setting_clauses
 from chainsim.results.history.run_history import Lead
+from chainsim.results.values.service.periods import OUTAGE_STATES, Period, State
+from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.names import node_display_name
 from consensus.declaration import Declaration
 
 Box = tuple[str, float, float, float, float]
 """A labelled rectangle, with the fields of ``COLUMNS``. Left and right are in seconds."""
 COLUMNS: Final = ("text", "left", "right", "top", "bottom")
+
+IMPAIRMENTS: Final[dict[str, tuple[State, ...]]] = {
+    "no service": OUTAGE_STATES,
+    "slow service": ("saturated",),
+    "service unknown": ("unknown",),
+}
+"""Legend label -> the states of the network's service that are shaded under it."""
 
 
 def lanes_of(observed: Observed) -> dict[str, int]:
@@ -79,6 +88,27 @@ def faults(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
     names = [(left, top, text) for text, left, _, top, _ in boxes]
     place = {"text_baseline": "top", "y_offset": 2, "level": "annotation"}
     style.labels(main, names, 11, text_color=style.RED, **place)
+
+
+def shade_impaired_service(drawn: Any, summary: RunSummary) -> list[Period]:
+    """Shades the periods of impaired service behind any chart over time, and returns them."""
+    service = summary.service.measured
+    impaired, _ = service.longest_impaired(style.MAX_BOXES)
+    # The time in which the network first starts up is not shaded as an outage.
+    start_up = [outage for outage in service.outages() if outage.is_start_up(summary.faults)]
+    impaired = [span for span in impaired if not any(span in outage.periods for outage in start_up)]
+    for label, states in IMPAIRMENTS.items():
+        spans = [
+            (seconds(span.from_us), seconds(span.until_us))
+            for span in impaired
+            if span.state in states
+        ]
+        if spans:
+            # The outline shows an outage of minutes on an axis of days.
+            look = {"color": style.STATES[states[-1]], "fill_alpha": 0.2, "line_alpha": 0.4}
+            source = style.table(("x0", "x1"), spans)
+            drawn.vstrip("x0", "x1", source=source, legend_label=label, name=label, **look)
+    return impaired
 
 
 def hatch_faults(drawn: Any, observed: Observed, top: float, **options: Any) -> list[Box]:

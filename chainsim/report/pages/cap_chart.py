@@ -7,13 +7,14 @@ tokens' market value, and the cap itself.
 
 import datetime
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from itertools import groupby
 from typing import Any, Final
 
-from bokeh.models import DatetimeTickFormatter, HoverTool, Range1d
+from bokeh.models import DatetimeTickFormatter, Range1d
 
 from chainsim.chain.browse.programme import asset_class_of
-from chainsim.chain.browse.programme_history import CapUse
+from chainsim.chain.browse.programme_history import CapUse, ValueHistory
 from chainsim.report.drawing import style
 from chainsim.support.text.quantities import percent_up
 from chainsim.support.text.scales import spoken
@@ -28,11 +29,12 @@ MAX_TICKED_PERCENT: Final = 200
 DAY_MS: Final = 86_400_000
 
 
-def plot_cap_use(use: CapUse, daily_value_cents: Sequence[int]) -> Any:
+def plot_cap_use(use: CapUse, market: ValueHistory | None) -> Any:
     """Returns the chart as a Bokeh figure. The layers show the use at the end of each day.
-    ``daily_value_cents`` has each day's highest market value, if it is known."""
+    ``market`` is None if the prices are unknown."""
     peak, days = use.peak, len(use.changes)
-    values = [100 * cents / use.cap_cents for cents in daily_value_cents]
+    value_cents = market.daily_cents if market else ()
+    values = [100 * cents / use.cap_cents for cents in value_cents]
     top = max([100, *values])
     edges = [_ms(peak.first_date) + day * DAY_MS for day in range(days + 1)]
     drawn = style.empty_plot(
@@ -53,14 +55,8 @@ def plot_cap_use(use: CapUse, daily_value_cents: Sequence[int]) -> Any:
         }
     if top < MAX_TICKED_PERCENT:
         drawn.yaxis.ticker = list(range(0, MAX_TICKED_PERCENT, 25))
-    layers = []
-    for (name, boxes), colour, hatch in zip(
-        _layers(use, edges).items(), COLOURS, HATCHES, strict=False
-    ):
-        source = style.table(("left", "right", "bottom", "top", "text"), boxes)
-        look = {"fill_color": colour, "fill_alpha": 0.45, "line_color": None, "hatch_alpha": 0.3}
-        layers.append(drawn.quad(source=source, hatch_pattern=hatch, legend_label=name, **look))
-    drawn.add_tools(HoverTool(renderers=layers, tooltips="@text", **style.HOVER))
+    layers = _cents_by_layer(use)
+    _draw_layers(drawn, layers, edges, use.cap_cents)
     peaks = [100 * ppm / PPM for ppm in peak.daily_ppm]
     label = "day's peak at issue prices"
     style.steps(drawn, edges, [*peaks, peaks[-1]], label, style.INK, "solid", name="peaks")
@@ -73,38 +69,87 @@ def plot_cap_use(use: CapUse, daily_value_cents: Sequence[int]) -> Any:
     drawn.line(ends, [100, 100], line_color=style.RED, line_dash="dashed", line_width=2)
     cap = f"cap: {spoken(use.cap_cents, peak.used.asset)}"
     style.labels(drawn, [(ends[0], 100, cap)], 12, text_color=style.RED, y_offset=-9)
-    label = f"peak: {percent_up(peak.used.minor, use.cap_cents)} at issue prices"
-    if values:
-        label += f", {percent_up(max(daily_value_cents), use.cap_cents)} at market prices"
-    noon = _ms(peak.date) + DAY_MS // 2
-    drawn.scatter([noon], [max(peaks)], size=8, color=style.INK, legend_label=label)
+    marks = [("issue", "circle", peak.date, peak.used.minor)]
+    if market and market.peak:
+        marks.append(("market", "diamond", market.peak.date, market.peak.value.minor))
+    for prices, marker, date, cents in marks:
+        label = f"peak at {prices} prices: {percent_up(cents, use.cap_cents)}"
+        look = {"marker": marker, "size": 10, "color": style.INK, "name": f"{prices} peak"}
+        noon = _ms(date) + DAY_MS // 2
+        drawn.scatter([noon], [100 * cents / use.cap_cents], legend_label=label, **look)
+    _add_daily_tooltips(drawn, use, layers, value_cents, edges)
     style.place_legend(drawn)
     return drawn
 
 
-def _layers(use: CapUse, edges: list[int]) -> dict[str, list[tuple[int, int, float, float, str]]]:
-    """For each layer, its boxes as (left, right, bottom, top, tooltip). A box lasts until the next
-    day on which the use of the cap changes. ``edges`` has the days' boundaries in milliseconds."""
+def _cents_by_layer(use: CapUse) -> dict[str, list[int]]:
+    """Each layer's use of the cap at the end of each day, by the layers' sorted names."""
     counted = {token for changes in use.changes for token, cents in changes.items() if cents}
     layer_of = {
         token: token if len(counted) <= MAX_TOKENS else asset_class_of(use.series[token])
         for token in counted
     }
-    layers: dict[str, list[tuple[int, int, float, float, str]]] = {
-        name: [] for name in sorted(set(layer_of.values()))
-    }
-    starts = [day for day, changes in enumerate(use.changes) if changes]
+    layers: dict[str, list[int]] = {name: [] for name in sorted(set(layer_of.values()))}
     cents = Counter[str]()
-    for day, until in zip(starts, [*starts[1:], len(use.changes)], strict=True):
-        for token, change in use.changes[day].items():
+    for changes in use.changes:
+        for token, change in changes.items():
             if change:
                 cents[layer_of[token]] += change
-        top, date = 0.0, use.peak.first_date + datetime.timedelta(day)
-        for name, boxes in layers.items():
-            bottom, top = top, top + 100 * cents[name] / use.cap_cents
-            text = f"{name}: {spoken(cents[name], use.peak.used.asset)} from the end of {date}"
-            boxes.append((edges[day], edges[until], bottom, top, text))
+        for name, daily_cents in layers.items():
+            daily_cents.append(cents[name])
     return layers
+
+
+def _equal_days(*columns: Sequence[int]) -> Iterator[tuple[int, int]]:
+    """Yields each period in which no column of daily values changes, as its first day and the day
+    after its last."""
+    first = 0
+    for _, days in groupby(zip(*columns, strict=True)):
+        after = first + len(list(days))
+        yield first, after
+        first = after
+
+
+def _draw_layers(
+    drawn: Any, layers: dict[str, list[int]], edges: list[int], cap_cents: int
+) -> None:
+    """Stacks the layers' boxes. ``edges`` has the days' boundaries in milliseconds."""
+    boxes: dict[str, list[tuple[int, int, float, float]]] = {name: [] for name in layers}
+    for first, after in _equal_days(*layers.values()):
+        top = 0.0
+        for name, daily_cents in layers.items():
+            bottom, top = top, top + 100 * daily_cents[first] / cap_cents
+            boxes[name].append((edges[first], edges[after], bottom, top))
+    for name, colour, hatch in zip(layers, COLOURS, HATCHES, strict=False):
+        source = style.table(("left", "right", "bottom", "top"), boxes[name])
+        look = {"fill_color": colour, "fill_alpha": 0.45, "line_color": None, "hatch_alpha": 0.3}
+        drawn.quad(source=source, hatch_pattern=hatch, legend_label=name, **look)
+
+
+def _add_daily_tooltips(
+    drawn: Any,
+    use: CapUse,
+    layers: dict[str, list[int]],
+    value_cents: Sequence[int],
+    edges: list[int],
+) -> None:
+    """Gives each day one tooltip at all heights, whose amounts name their prices."""
+    amounts = {"peak at market prices": value_cents} if value_cents else {}
+    amounts |= {f"{name} at issue prices": daily_cents for name, daily_cents in layers.items()}
+    rows = []
+    for first, after in _equal_days(use.peak.daily_ppm, *amounts.values()):
+        dates = [str(use.peak.first_date + datetime.timedelta(day)) for day in (first, after - 1)]
+        period = dates[0] if after == first + 1 else " to ".join(dates)
+        share = f"{percent_up(use.peak.daily_ppm[first], PPM)} of the cap"
+        texts = [spoken(cents[first], use.peak.used.asset) for cents in amounts.values()]
+        rows.append((edges[first], edges[after], period, share, *texts))
+    labels = ["day", "peak at issue prices", *amounts]
+    # A token's name may not be a valid name of a column.
+    columns = [f"text{number}" for number in range(len(labels))]
+    source = style.table(("x0", "x1", *columns), rows)
+    strips = drawn.vstrip("x0", "x1", source=source, alpha=0, name="days")
+    tooltips = [(label, f"@{column}") for label, column in zip(labels, columns, strict=True)]
+    style.add_tooltips(drawn, [strips], tooltips)
 
 
 def _ms(date: datetime.date) -> int:

@@ -17,7 +17,6 @@ from chainsim.report.drawing import style
 from chainsim.report.drawing.style import seconds
 from chainsim.report.pages import backdrop
 from chainsim.report.replay.observed import Observed
-from chainsim.results.values.service.periods import OUTAGE_STATES, State
 
 MAX_CURVES: Final = 12
 """More validators than this are drawn as a band between the lowest and the highest."""
@@ -32,12 +31,6 @@ MAX_DOTS: Final = 4_000
 MAX_LABELS: Final = 3
 """Limit on the faults that are named in the chart of waits."""
 
-IMPAIRMENTS: Final[dict[str, tuple[State, ...]]] = {
-    "no service": OUTAGE_STATES,
-    "slow service": ("saturated",),
-    "service unknown": ("unknown",),
-}
-"""Legend label -> the states of the network's service that are shaded under it."""
 MARKERS: Final = {
     "answered": ("circle", style.BLUE),
     "refused": ("x", style.VERMILION),
@@ -59,16 +52,7 @@ def waits(observed: Observed) -> Any:
     unit, unit_us = style.time_unit(longest_us)
     top = 1.4 * longest_us / unit_us  # with room for the faults' names
     drawn = style.timed(260, f"wait ({unit})", summary, y_range=(-top / 30, top), name="waits")
-    service = summary.service.measured
-    impaired, _ = service.longest_impaired(style.MAX_BOXES)
-    # The time in which the network first starts up is not shaded as an outage.
-    start_up = [outage for outage in service.outages() if outage.is_start_up(summary.faults)]
-    impaired = [span for span in impaired if not any(span in outage.periods for outage in start_up)]
-    for label, states in IMPAIRMENTS.items():
-        if spans := [(span.from_us, span.until_us) for span in impaired if span.state in states]:
-            starts, ends = np.array(spans).T / 1e6
-            colour = style.STATES[states[-1]]
-            drawn.quad(starts, ends, top, 0, color=colour, alpha=0.2, legend_label=label)
+    impaired = backdrop.shade_impaired_service(drawn, summary)
     if hours := summary.service.hours:
         # Taken in pairs, these edges are the gaps between the market's opening hours.
         edges = [0, *chain(*hours.periods(0, summary.virtual_time_us)), summary.virtual_time_us]

@@ -14,7 +14,7 @@ from chainsim.chain import queries
 from chainsim.chain.browse.gain_screen import gains_section
 from chainsim.chain.browse.layout import Section
 from chainsim.chain.browse.programme import stored_programme
-from chainsim.chain.browse.programme_history import CapUse, history_in
+from chainsim.chain.browse.programme_history import CapUse, ValueHistory, history_in
 from chainsim.chain.browse.programme_screen import (
     custody_section,
     limit_sections,
@@ -62,8 +62,8 @@ class LedgerMeasures(msgspec.Struct, frozen=True):
     """The tables of trading halts, and of shortfalls in the assets that back a series."""
     cap_use: CapUse | None = None
     """The use of the cap by day; None if nothing counted towards a cap, or in a run of one day."""
-    daily_value_cents: Sequence[int] = ()
-    """The highest market value of each of those days; empty if the prices are unknown."""
+    market_value: ValueHistory | None = None
+    """The market value on each of those days; None if the prices are unknown."""
     prices: Sequence[Section] = ()
     """The table of the tokens' prices and market values, which ``programme`` also includes."""
     gains: Sequence[Section] = ()
@@ -138,7 +138,7 @@ def read_ledger_measures(
         limits=limit_sections(programme.limits, programme.units, None) if programme else (),
         warnings=warning_sections(programme.tokens_in_order) if programme else (),
         cap_use=cap_use,
-        daily_value_cents=values.daily_cents if values else (),
+        market_value=values,
         prices=[prices] if prices and prices.rows else (),
         gains=[gains_section(programme, None)] if programme and programme.gains else (),
         traded=traded,

@@ -13,26 +13,27 @@ from chainsim.report.replay.observed import Observed
 WORK: Final = ("sign", "verify", "execute")
 
 
-def stages(observed: Observed) -> Any:
-    """Plots the rates and the latency of each load with stages; None if there is no such load."""
+def stages(observed: Observed) -> list[Any]:
+    """Plots the rates, the backlog and the latency of each load with stages, on one time axis."""
     loads = [load for load in observed.summary.load.steady if load.stages]
     if not loads:
-        return None
+        return []
     first_us = min(load.stages[0].from_us for load in loads)
     shown = Range1d(seconds(first_us), seconds(max(load.curve[-1].until_us for load in loads)))
     plots = []
     for load in loads:
         of_load = f" of workload[{load.workload}]" if loads[1:] else ""
         for panel in load_series.panels(load):
-            drawn = style.timed(210, panel.label, observed.summary, x_range=shown)
-            strokes = ((style.VERMILION, "dashed"), (style.BLUE, "solid"))
-            for (name, values), (colour, dash) in zip(panel.lines.items(), strokes, strict=True):
+            drawn = style.timed(
+                210, panel.label, observed.summary, x_range=shown, min_border_left=70
+            )
+            for line in panel.lines:
                 drawn.line(
-                    load_series.times_s(load),
-                    np.array(values),
-                    legend_label=name + of_load,
-                    line_color=colour,
-                    line_dash=dash,
+                    line.times_s,
+                    np.array(line.values),
+                    legend_label=line.name + of_load,
+                    line_color=style.BLUE if line.dash == "solid" else style.VERMILION,
+                    line_dash=line.dash,
                     line_width=2,
                 )
             for end_s in load_series.stage_ends_s(load):
@@ -40,7 +41,7 @@ def stages(observed: Observed) -> Any:
             drawn.y_range.start = 0
             style.place_legend(drawn)
             plots.append(drawn)
-    return column(*plots, sizing_mode="stretch_width", name="stages")
+    return plots
 
 
 def traffic(observed: Observed) -> Any:

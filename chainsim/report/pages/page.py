@@ -119,14 +119,15 @@ def page(observed: Observed) -> str:
     measures = (
         ledger.read_ledger_measures(observed.folder, observed.scenario, summary) or ledger.EMPTY
     )
-    figures = {
-        "cap": plot_cap_use(measures.cap_use, measures.daily_value_cents)
-        if measures.cap_use
-        else None,
-        "trades": plot_trades(measures.trades, summary),
+    # Each chart of a series has its own place, so that a printed page can end between two.
+    series = {
         "contracts": plot_contract_figures(summary),
-        "waits": charts.waits(observed) if has_timeline else None,
         "stages": load_charts.stages(observed),
+        "trades": plot_trades(measures.trades, summary),
+    }
+    figures = {
+        "cap": plot_cap_use(measures.cap_use, measures.market_value) if measures.cap_use else None,
+        "waits": charts.waits(observed) if has_timeline else None,
         "diagram": diagram.model,
         "heights": charts.heights(observed) if has_timeline else None,
         "finality": charts.plot_finality(observed),
@@ -135,6 +136,8 @@ def page(observed: Observed) -> str:
         "cpu": load_charts.cpu(observed) if recording is None else None,
     }
     drawn = {name: figure for name, figure in figures.items() if figure is not None}
+    for name, plots in series.items():
+        drawn |= {f"{name}-{number}": plot for number, plot in enumerate(plots)}
     document, places = _serialise_figures(drawn)
     contents, omissions = _packed_message_contents(observed)
     overview = overview_of(summary, observed.scenario, observed.names)
@@ -208,6 +211,7 @@ def page(observed: Observed) -> str:
             scenario_cut=len(scenario) > SCENARIO_BYTES,
             command=reproduction_command(observed),
             figures=drawn.keys(),
+            series=series,
             seconds=seconds,
             wait_reasons=REASONS,
             sentences=sentences,

@@ -11,7 +11,6 @@ from itertools import batched
 from math import ceil
 from typing import Any, Final, NamedTuple
 
-from bokeh.layouts import column
 from bokeh.models import NumeralTickFormatter
 
 from chainsim.chain import lookup
@@ -133,10 +132,10 @@ def _listing(source: Source, trades: Sequence[SettledTrade]) -> Section:
     return Section("Trades, the newest first", rows, headings, len(trades) - len(latest))
 
 
-def plot_trades(shown: ShownTrades | None, summary: RunSummary) -> Any:
-    """A chart for each market, on one time axis; None without any."""
+def plot_trades(shown: ShownTrades | None, summary: RunSummary) -> list[Any]:
+    """A chart for each market, on one time axis."""
     if shown is None:
-        return None
+        return []
     # The blocks of a deployment may be timed from long before the run that was measured.
     end_us = max(chart.trades[-1].time_us for chart in shown.charts)
     options = (
@@ -145,7 +144,7 @@ def plot_trades(shown: ShownTrades | None, summary: RunSummary) -> Any:
     plots = [_plot(chart, shown.official, summary, options) for chart in shown.charts]
     for plot in plots[1:]:
         plot.x_range = plots[0].x_range
-    return column(*plots, sizing_mode="stretch_width", name="trades")
+    return plots
 
 
 def _plot(

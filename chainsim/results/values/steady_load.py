@@ -155,10 +155,12 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     spells: tuple[BacklogSpell, ...] = ()
     """If it has stages: the times in which its backlog grew."""
     curve: tuple[LoadPoint, ...] = ()
-    """If it has stages: up to 120 intervals of equal length, from its start to its last result.
-    Each is an array of the interval's end, the offered and the served rate, and p50 and p99."""
+    """If it has stages: up to about 120 intervals, divided at the stages' ends, until its last
+    result. Each is an array of its end, the offered and the served rate, and p50 and p99."""
     has_no_accepted_call: bool | msgspec.UnsetType = msgspec.UNSET
     """Set for a load of calls of contracts, if the ledger accepted none of them."""
+    backlogs: tuple[int, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The backlog at the end of each interval of ``curve``."""
 
     @property
     def ends_with_backlog(self) -> bool:

@@ -156,13 +156,16 @@ def test_the_results_of_one_block_have_no_outages_between_them():
     assert min(lengths_us) > SECOND_US // 10
 
 
-def test_the_curve_serves_all_that_it_offers_and_never_more_than_the_capacity():
-    curve = load_of(SPIKE).curve
-    offered, served = (sum(point[column] for point in curve) for column in (1, 2))
-    assert served == pytest.approx(offered, rel=0.001)
-    assert max(point.served_per_hour for point in curve) == pytest.approx(
-        CAPACITY_PER_HOUR, rel=0.1
-    )
+def test_the_curve_counts_results_when_they_came_and_gives_a_jump_no_interval():
+    load, final_us = load_of(SPIKE), run(SPIKE).requests["final_us"]
+    from_us = load.stages[0].from_us
+    for point in load.curve:
+        length_s = (point.until_us - from_us) / SECOND_US
+        results = sum(from_us <= at_us < point.until_us for at_us in final_us)
+        assert point.served_per_hour * length_s / 3600 == pytest.approx(results, abs=0.01)
+        assert length_s >= 0.5
+        from_us = point.until_us
+    assert from_us > max(final_us)
 
 
 @pytest.mark.parametrize(

@@ -62,7 +62,7 @@ def test_waits_chart_shows_the_longest_wait_and_marks_the_outage(outage: Observe
     data = {it.label.value: it.renderers[0].data_source.data for it in chart.legend[0].items}
     longest_min = outage.summary.figures["longest_wait"] / 60e6
     assert max(data["answered"]["y"]) == pytest.approx(longest_min)
-    assert [*data["no service"]["left"][:1], *data["fault"]["left"]] == [OUTAGE_S] * 2
+    assert [*data["no service"]["x0"][:1], *data["fault"]["left"]] == [OUTAGE_S] * 2
     assert OUTAGE_S - 3600 < chart.x_range.start < OUTAGE_S
 
 
@@ -73,7 +73,7 @@ def test_the_diagram_keeps_all_blocks_of_a_long_idle_run(outage: Observed) -> No
 def test_slides_label_time_with_dates_past_the_weekend(outage: Observed) -> None:
     from chainsim.report.exports import slides
 
-    axis = slides.charts([slides.read_run(outage.folder, "")])[0].figure.axes[0].xaxis
+    axis = slides.charts([slides.read_run(outage.folder, "")])[-2].figure.axes[0].xaxis
     labels = [label.get_text() for label in axis.get_ticklabels()]
     assert (labels[1], labels[-1]) == ("06:00\n2027-03-26", "00:00\n2027-03-29")
 
@@ -85,5 +85,5 @@ def test_slide_axis_labels_stay_round_times_when_days_open_half_a_second_late(
 
     run = slides.read_run(outage.folder, "")
     clock = replace(run.summary.clock, openings_us=(500_000,))
-    (chart, *_) = slides.charts([run._replace(summary=replace(run.summary, clock=clock))])
+    *_, chart, _ = slides.charts([run._replace(summary=replace(run.summary, clock=clock))])
     assert chart.figure.axes[0].get_xticklabels()[-1].get_text() == "00:00\n2027-03-29"

@@ -51,7 +51,7 @@ def test_show_sums_up_the_trades_of_verbs_and_contracts_beside_the_official_pric
 
 
 def test_the_points_of_the_reports_chart_are_the_rows_of_its_list(run, shown):
-    chart = pages.plot_trades(shown, run.summary)
+    [chart] = pages.plot_trades(shown, run.summary)
     points = chart.select_one({"name": "traded"}).data_source.data
     listed = [
         (run.chain.block(int(block.text)).time_us / SECOND_US, float(price))

@@ -5,8 +5,7 @@ which is due a fixed *lag* after the trade has arrived. All times here are those
 transaction is due, so the stages of trades are shifted by the lag.
 """
 
-from bisect import bisect_left, bisect_right
-from collections import Counter
+from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
 from itertools import pairwise
@@ -30,6 +29,9 @@ from scenarios.workload.steady import Steady
 MAX_POINTS: Final = 120
 MIN_POINT_ARRIVALS: Final = 10
 """A chart's intervals have at least this many arrivals on average, or chance would dominate."""
+MAX_JUMP_SHARE: Final = Fraction(1, 10)
+"""A stage that takes less than this share of an interval, and has few arrivals, is only a jump to
+another rate. In an interval of its own, a single arrival would dwarf the rest of the chart."""
 
 
 class Arrivals:
@@ -58,31 +60,6 @@ class Arrivals:
         return [percentile(waits_us, percent) if waits_us else None for percent in percents]
 
 
-class _BlockWork:
-    """Counts the arrivals of each block as served evenly while the network worked on it. Under an
-    overload, blocks are large and rare, so a chart of the results would show only spikes."""
-
-    def __init__(self, rows: Sequence[RequestRow]) -> None:
-        sizes: Counter[tuple[int, int]] = Counter()
-        for row in rows:
-            if row.final_us is not None and row.batch and row.batch.executed_us:
-                sizes[row.batch.executed_us, row.batch.proposed_us or row.batch.executed_us] += 1
-        self._times_us: Final = [0]
-        self._totals: Final = [0]
-        for (executed_us, proposed_us), size in sorted(sizes.items()):
-            # A block may be proposed early, but the work on it follows that on the one before.
-            self._times_us.extend((max(proposed_us, self._times_us[-1]), executed_us))
-            self._totals.extend((self._totals[-1], self._totals[-1] + size))
-
-    def done_by(self, at_us: int) -> Fraction:
-        later = bisect_right(self._times_us, at_us)
-        if later == len(self._times_us):
-            return Fraction(self._totals[-1])
-        from_us, until_us = self._times_us[later - 1 : later + 1]
-        before, after = self._totals[later - 1 : later + 1]
-        return before + Fraction((after - before) * (at_us - from_us), until_us - from_us)
-
-
 def with_stages(
     load: ServedLoad,
     requests: Requests,
@@ -100,11 +77,14 @@ def with_stages(
     arrivals = Arrivals(requests, rows)
     start_us, stop_us = profile.ramps[0].from_us, periods[-1][1]
     interval_us = requests.history.settings.at(stop_us).block_interval_us
+    stages = tuple(_stages(arrivals, profile, periods))
+    edges_us = _interval_edges_us(arrivals, stages, interval_us)
     load = replace(
         load,
-        stages=tuple(_stages(arrivals, profile, periods)),
+        stages=stages,
         spells=tuple(backlog_spells(requests, rows, profile, interval_us)),
-        curve=tuple(_curve(arrivals, start_us, stop_us, interval_us)),
+        curve=tuple(_point(arrivals, *interval) for interval in pairwise(edges_us)),
+        backlogs=tuple(map(arrivals.backlog, edges_us[1:])),
     )
     if load.keeps_up is None and not (load.stages[-1].to_per_hour or load.open):
         # The load ends at a rate of zero, so a longer one would have nothing more to serve.
@@ -147,22 +127,36 @@ def _stages(
         )
 
 
-def _curve(
-    arrivals: Arrivals, start_us: int, stop_us: int, block_interval_us: int
-) -> Iterator[LoadPoint]:
-    end_us = max([stop_us, *arrivals.results_us[-1:]])
+def _interval_edges_us(
+    arrivals: Arrivals, stages: Sequence[ServedStage], block_interval_us: int
+) -> list[int]:
+    """The edges of the chart's intervals, from the load's start to its last result. Each stage
+    ends at an edge, so that its intervals add up to its row of the table."""
+    start_us, stop_us = stages[0].from_us, stages[-1].until_us
+    last_us = max([stop_us - 1, *arrivals.results_us[-1:]])
     count = len(arrivals.due(start_us, stop_us)) // MIN_POINT_ARRIVALS
-    width_us = ceil(Fraction(end_us - start_us, max(1, min(count, MAX_POINTS))))
+    width_us = ceil(Fraction(last_us + 1 - start_us, max(1, min(count, MAX_POINTS))))
     if block_interval_us:  # Intervals with equally many blocks give a served rate without a beat.
         width_us = ceil(Fraction(width_us, block_interval_us)) * block_interval_us
-    blocks = _BlockWork(arrivals.due(start_us, stop_us))
-    for from_us in range(start_us, end_us, width_us):
-        until_us = from_us + width_us
-        rows = arrivals.due(from_us, until_us)
-        served = blocks.done_by(until_us) - blocks.done_by(from_us)
-        yield LoadPoint(
-            until_us,
-            len(rows) * HOUR_US // width_us,
-            round(served * HOUR_US / width_us),
-            *arrivals.percentiles_us(rows, 50, 99),
-        )
+    edges_us = [start_us]
+    for stage in stages:
+        from_us, until_us = edges_us[-1], stage.until_us
+        is_brief = until_us - from_us < MAX_JUMP_SHARE * width_us
+        if is_brief and len(arrivals.due(from_us, until_us)) < MIN_POINT_ARRIVALS:
+            continue
+        # The stage's last interval takes the remainder, so it has 0.5 to 1.5 times the width.
+        edges_us += range(from_us + width_us, until_us - width_us // 2, width_us)
+        edges_us.append(until_us)
+    while edges_us[-1] <= last_us:
+        edges_us.append(edges_us[-1] + width_us)
+    return edges_us
+
+
+def _point(arrivals: Arrivals, from_us: int, until_us: int) -> LoadPoint:
+    rows, length_us = arrivals.due(from_us, until_us), until_us - from_us
+    return LoadPoint(
+        until_us,
+        round(Fraction(len(rows) * HOUR_US, length_us)),
+        round(Fraction(arrivals.served(from_us, until_us) * HOUR_US, length_us)),
+        *arrivals.percentiles_us(rows, 50, 99),
+    )

@@ -139,7 +139,7 @@ def test_the_report_stacks_tokens_or_their_classes_below_the_days_peaks(
 
     monkeypatch.setattr("chainsim.report.pages.cap_chart.MAX_TOKENS", most)
     measures = read_ledger_measures(run.folder, run.scenario, run.summary)
-    chart = plot_cap_use(measures.cap_use, measures.daily_value_cents)
+    chart = plot_cap_use(measures.cap_use, measures.market_value)
     bond, gold, peaks, values = (renderer.data_source.data for renderer in chart.renderers[:4])
     assert (bond["top"], gold["top"]) == ([10, 10, 10], [10, 35, 55])
     assert [item.label.value for item in chart.legend.items[:2]] == names
