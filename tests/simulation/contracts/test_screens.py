@@ -10,6 +10,7 @@ import pytest
 import chainsim
 from chainsim.cli.study_run.export import command
 from chainsim.support.exit_codes import Refused
+from nodes.ledger.execution import Ledger
 from scenarios.loader import load
 from tests.cases import sized
 from tests.simulation.contracts.notebook import FORMULA, notebook
@@ -59,13 +60,14 @@ def test_the_dashboard_follows_a_table_while_it_plays_and_after_a_rewind():
 
 
 @pytest.mark.parametrize("view", ["market", "contracts"])
-def test_a_frame_after_a_block_costs_the_same_whatever_the_length_of_a_table(view):
+def test_a_frame_after_a_block_costs_the_same_whatever_the_length_of_a_table(view, monkeypatch):
     def calls(rows):
         app = in_view(paused(notebook(rows), 2 * SECOND_US), view)
         app.frame(80, 24)
         until(app.run, 4 * SECOND_US)
         app.run.simulation.suite.catch_up()
-        with cProfile.Profile() as profile:
+        with monkeypatch.context() as patch, cProfile.Profile() as profile:
+            patch.delattr(Ledger, "entries")  # Copying the whole state would count as one call.
             app.frame(80, 24)
         return pstats.Stats(profile).total_calls
 
