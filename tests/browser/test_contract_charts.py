@@ -42,7 +42,7 @@ def test_figures_are_drawn_and_a_long_table_is_cut_searched_and_shown_as_text(br
     # Near its end, a level's tooltip still gives its own value and the time at which it began.
     visit.page.mouse.move(*visit.page.evaluate(PLACE_ON_FIRST_CHART, 1.9))
     tooltip = visit.page.locator(".bk-tooltip-content").first.inner_text(timeout=60_000)
-    assert re.search(r"till.total:\s+1.00 USD\s+since:.*\b0?1\.\d{6}", tooltip, re.DOTALL)
+    assert re.search(r"till.total:\s+1 USD\s+since:.* 00:00:01\.\d{6}", tooltip)
 
     assert "and 110 more" in visit.page.inner_text("#contracts")
     visit.page.fill("#explorer input", "notes <img")
