@@ -41,6 +41,8 @@ PARSERS = {
     "checks/money/authority.py:_is_cosigned": "the column co_signers of the ledger's roles.csv",
     "checks/safety/claims.py:_report": "the key of a protocol's claim",
     "dashboard/playback/breakpoints.py:parse": "a breakpoint that the user typed",
+    "dashboard/actions/command_syntax.py:split_commands": "a command that the user typed",
+    "dashboard/actions/command_syntax.py:split_words": "a command that the user typed",
     "dashboard/model/prompt.py:_reach": "a command that the user typed",
     "dashboard/model/prompt.py:_complete": "a command that the user typed",
     "dashboard/panels/events.py:_matching": "a filter that the user typed",
