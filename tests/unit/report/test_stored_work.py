@@ -123,6 +123,7 @@ def test_full_sample_keeps_whole_blocks_from_start_to_end(tmp_path, monkeypatch)
     "setting",
     ["network.loss=0.01", "network.transport=tcp", 'faults=[{kind="crash",node="v3",at="1s"}]'],
 )
+@pytest.mark.usefixtures("without_summary_runs")
 def test_run_whose_sample_would_be_wrong_stores_none(setting: str, tmp_path: Path) -> None:
     assert not (record(tmp_path, setting) / WORK).exists()
 

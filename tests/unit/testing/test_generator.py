@@ -14,6 +14,7 @@ from consensus.types import max_faulty, quorum_size
 from scenarios.derived_facts import conduct
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.support.rng import Stream
+from tests.cases import sized
 from tests.properties.generated import Run
 from tools.acceptance import generated as sweep
 
@@ -69,7 +70,7 @@ def test_generated_faults_leave_an_honest_quorum_unless_crashes_alone_remove_it(
 
 
 @given(scenarios(protocols=("qbft",)))
-@settings(max_examples=25)
+@settings(max_examples=sized(10, 25))
 def test_scenarios_strategy_draws_valid_files_for_the_given_protocol(scenario):
     assert scenario.consensus.protocol == "qbft"
     assert load_text(resolved_toml(scenario)) == scenario
