@@ -98,7 +98,8 @@ def test_the_dashboard_shows_an_attackers_trades():
     app = in_view(paused(load("front-running", FAST), 6 * SECOND_US), "market")
     text = screen(app, 200, 60)
     assert "asia-fund buys 5.00m USD BOND from exchange-a" in " ".join(box(text, "latest deals"))
-    assert box(text, "tokens")[1].startswith("last trade 100.50, 100.00 to 100.50 in 6 trades")
+    trades = "last trade 100.50 with interest, 100.00 to 100.50 in 6 trades"
+    assert box(text, "tokens")[1].startswith(trades)
 
 
 @pytest.mark.parametrize("maker", ["contract", "workload"])
