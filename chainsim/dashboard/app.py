@@ -65,6 +65,7 @@ class App(Controls):
         self._typed_ahead: Final[deque[str]] = deque()  # the keys pressed during a seek
         self._commands: Final[list[str]] = []
         """The commands typed so far, for the prompt's history."""
+        run.working_on = self._working_on
 
     def tick(self, deadline_ns: int) -> None:
         """Advances the run until ``deadline_ns`` at the latest, then handles queued keys."""

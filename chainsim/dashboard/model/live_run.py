@@ -13,6 +13,7 @@ The simulation advances in *slices* of a few milliseconds, so that the screen st
 
 import gc
 from collections.abc import Callable, Collection, Iterable
+from contextlib import AbstractContextManager, nullcontext
 from typing import ClassVar, Final
 
 import msgspec
@@ -117,6 +118,8 @@ class LiveRun:
         self._slice_us = 20_000
         """Estimated virtual time that can be simulated in one slice of wall time."""
         self.stop_when: Condition | None = None
+        self.working_on: Callable[[str], AbstractContextManager[object]] = nullcontext
+        """Encloses work that can't be done in slices, so that the screen can name it first."""
         self.goal: Goal | None = None
         self.result: RunResult | None = None
         """The result; None until the run is over."""
@@ -266,12 +269,17 @@ class LiveRun:
         self._reached_us = max(self._reached_us, self.now_us)
         has_no_more_events = not heap or heap[0][0] > self._last_us
         if self._settled or (self.now_us >= self._last_us and has_no_more_events):
-            is_whole = self._settled or self.now_us >= self.scenario.duration
-            if is_whole:
-                self.simulation.await_steps()  # so that a saved session includes that time
-            self._ended_us = self.now_us
-            self.result = self.simulation.conclude() if is_whole else self.leave()
-            self.goal = None
+            with self.working_on("the run's results"):
+                self._conclude()
+
+    def _conclude(self) -> None:
+        """Ends the run and judges it, which may take follow-up runs."""
+        is_whole = self._settled or self.now_us >= self.scenario.duration
+        if is_whole:
+            self.simulation.await_steps()  # so that a saved session includes that time
+        self._ended_us = self.now_us
+        self.result = self.simulation.conclude() if is_whole else self.leave()
+        self.goal = None
 
     def _stop(self) -> bool:
         """Whether the run has no work left (is *settled*); polled every 50 ms of virtual time."""

@@ -16,8 +16,13 @@ from scenarios.values.units import HOUR_US, show_rate
 from scenarios.workload import Workload
 from scenarios.workload.steady import Steady
 
+USUAL_PLANNED: Final = 10_000
+"""The new part ends after this many transactions. They are planned while the user waits, and again
+for every rewind, which takes about a second."""
+WATCHED_US: Final = 120_000_000
+"""A high rate gets more transactions, so that its effects can be watched for this long."""
 MAX_PLANNED: Final = 60_000
-"""The new part ends after this many transactions, because they are planned while the user waits."""
+"""The limit on the transactions of a high rate."""
 
 
 def with_rate(
@@ -53,7 +58,8 @@ def _new_part(scenario: Scenario, load: Steady, start_us: int, per_hour: int) ->
     end_us = scenario.plan_until or scenario.duration
     if start_us + load.lasts_us >= end_us:
         raise Refused("the time for this scenario's load is over; go back first (g)")
-    stop_us = min(start_us + longest_us, end_us)
+    wanted_us = max(USUAL_PLANNED * HOUR_US // (per_hour * load.each), WATCHED_US)
+    stop_us = min(start_us + wanted_us, start_us + longest_us, end_us)
     return replace(load.at_rate(per_hour), start=start_us, stop=stop_us, plan_until=None)
 
 

@@ -5,6 +5,7 @@ import pytest
 from chainsim.dashboard.model.vitals import Health, network_of
 from chainsim.dashboard.sentences.situation import time_words
 from chainsim.results.values.measured import Measured, worth_showing
+from chainsim.runs.live_business.live_rate import with_rate
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import TEXT, box, ended, finish, paused, screen, small, until
 
@@ -95,3 +96,23 @@ def test_a_command_is_acknowledged_before_its_work_and_so_are_keys_during_that_w
     confirmation = app.scene().footer
     app.press("+")
     assert app.scene().footer not in ("", confirmation)
+
+
+def test_the_screen_says_that_it_works_while_the_results_are_worked_out() -> None:
+    app, frames = paused(small(), 0), []
+    app.player.playing = True
+    app.redraw = lambda: frames.append((app.run.over, screen(app, 80, 24).splitlines()))
+    result = finish(app.run)
+    ((was_over, lines),) = frames
+    assert not was_over
+    assert lines[0].endswith("working")
+    assert lines[-2] == " working on: the run's results"
+    assert not app.scene().is_working
+    assert result.digest == ended(small()).run.result.digest
+
+
+@pytest.mark.parametrize(("per_second", "seconds"), [(20, 500), (200, 120), (2_000, 30)])
+def test_a_typed_rate_is_planned_only_as_far_as_it_will_be_watched(per_second, seconds) -> None:
+    scenario = load_text(TEXT, overrides=["faults=[]", "duration=45m"])
+    _, part = with_rate(scenario, SECOND, per_second * 3_600)
+    assert part.stop - part.start == seconds * SECOND
