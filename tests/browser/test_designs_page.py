@@ -1,11 +1,11 @@
-"""The page of a comparison of designs fits a phone's width and one sheet of A4."""
-
-import re
+"""The page of a comparison of designs fits a phone's width and prints legibly on A4."""
 
 import pytest
+from msgspec.structs import replace
 
 from chainsim.studies.designs.memo.page import page_of
 from chainsim.studies.designs.memo.wording import Memo
+from tests.browser.paper import printout
 from tests.browser.visit import CHROMIUM
 from tests.unit.studies.designs.compared import largest
 
@@ -15,9 +15,18 @@ pytest.importorskip("playwright.sync_api", reason="Playwright is in the extra `b
 
 
 @pytest.mark.skipif(CHROMIUM is None, reason="no Chromium here")
-def test_four_designs_with_all_questions_and_eight_outages_fit_a_phone_and_a4(browser):
+@pytest.mark.parametrize(("designs", "outages", "sheets"), [(3, 3, 1), (4, 8, 2)])
+def test_a_long_page_takes_a_second_sheet_instead_of_small_type(browser, designs, outages, sheets):
+    whole = largest()
+    part = replace(
+        whole,
+        designs=whole.designs[:designs],
+        rows=tuple(replace(row, cells=row.cells[:designs]) for row in whole.rows),
+        outages=tuple(replace(row, cells=row.cells[:designs]) for row in whole.outages[:outages]),
+    )
     page = browser.new_page(viewport={"width": 360, "height": 800}, offline=True)
-    page.set_content(page_of(Memo(largest())))
+    page.set_content(page_of(Memo(part)))
     assert page.evaluate("document.documentElement.scrollWidth") == 360
-    printed = page.pdf(prefer_css_page_size=True)
-    assert len(re.findall(rb"/Type /Page\b", printed)) == 1
+    printed = printout(page)
+    assert printed.sheets == sheets
+    assert printed.table_points >= 8

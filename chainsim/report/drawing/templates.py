@@ -7,6 +7,7 @@ from functools import cache
 from importlib.resources import files
 
 from jinja2 import ChoiceLoader, Environment, PackageLoader, StrictUndefined
+from markupsafe import Markup
 
 from chainsim.support.text.foreign import sanitise_text
 from chainsim.support.text.prose import join_with_and
@@ -34,3 +35,8 @@ def environment(*packages: str) -> Environment:
 def asset(name: str) -> str:
     """Reads a file of ``chainsim/report/assets``."""
     return (files("chainsim.report") / "assets" / name).read_text(encoding="utf-8")
+
+
+def report_style() -> Markup:
+    """Returns the style sheet of the pages on runs, with the print rules of all pages."""
+    return Markup(asset("page.css") + asset("print.css"))

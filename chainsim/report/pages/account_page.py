@@ -7,9 +7,7 @@ node. A Byzantine validator may have a *twin*, a second process with its key and
 
 from typing import Final, NamedTuple
 
-from markupsafe import Markup
-
-from chainsim.report.drawing.templates import asset, environment
+from chainsim.report.drawing.templates import environment, report_style
 from chainsim.report.wording.network import schedule as wording
 from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.results.judging.outcome import outcome_of
@@ -74,7 +72,7 @@ def account_page(summary: RunSummary, run: ScheduleRun) -> str:
                 _row(label, line, text, lane_xs) for label, line, text in wording.rows(run.account)
             ],
             chains=wording.draw_forked_chains(run.account),
-            style=Markup(asset("page.css")),
+            style=report_style(),
         )
     )
 

@@ -31,7 +31,7 @@ from chainsim.report.comparison import differences
 from chainsim.report.comparison.differences import Comparison
 from chainsim.report.drawing.curve import curve_figure
 from chainsim.report.drawing.style import DASHES, STATES, Strokes
-from chainsim.report.drawing.templates import asset, environment
+from chainsim.report.drawing.templates import asset, environment, report_style
 from chainsim.report.pages import charts, ledger, load_charts, spacetime, tables
 from chainsim.report.pages.backdrop import lanes_of
 from chainsim.report.pages.cap_chart import plot_cap_use
@@ -219,7 +219,7 @@ def page(observed: Observed) -> str:
             document=script_safe_json(document),
             data=script_safe_json(_data(observed, places, diagram.window)),
             contents=contents,
-            style=Markup(asset("page.css")),
+            style=report_style(),
             script=Markup("".join(map(asset, ("explorer.js", "layout.js", "page.js")))),
         )
     )
@@ -307,7 +307,7 @@ def comparison(
             charts=[(sentence, b64encode(drawn.encode()).decode()) for sentence, drawn in charts],
             missing=missing,
             verdict=differences.verdict(compared),
-            style=Markup(asset("page.css")),
+            style=report_style(),
         )
     )
 

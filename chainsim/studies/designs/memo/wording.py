@@ -32,7 +32,7 @@ from nodes.ledger.conventions.currencies import USD
 
 LEGEND: Final = "the best, within 5 %"
 MAX_CITY_ROWS: Final = 8
-"""The losses of a city for which a sheet has room: enough for two worst ones of four designs."""
+"""The most losses of a city that the page lists: enough for two worst ones of four designs."""
 ATTACKS: Final = (
     Question.CAN_HALT,
     Question.CAN_BLOCK_FREEZE,
