@@ -181,7 +181,6 @@ def test_single_byzantine_accomplice_violates_no_property(seed: int) -> None:
     assert run.proven() == {}
 
 
-@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.runs_shipped("colluders-fork")
 def test_forensics_of_a_recorded_fork_names_the_colluders(tmp_path: Path) -> None:
     scenario = load("colluders-fork")

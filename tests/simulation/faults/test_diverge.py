@@ -18,7 +18,7 @@ from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import box, live, screen, until, validator_rows
 from tests.unit.protocols.external.support import cli
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_summary_runs")]
+pytestmark = pytest.mark.slow
 
 
 def market(protocol, nodes=("v1",), *faults, **tables):
@@ -92,6 +92,7 @@ FIVE_PAYMENTS = [
 DOWN = {"kind": "crash", "node": "v3", "at": "0s"}
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.parametrize(
     ("protocol", "nodes", "faults", "able"),
     [
@@ -161,6 +162,7 @@ def test_summary_tells_a_divergence_and_its_outage_apart_from_a_later_crash():
     assert f"At {summary.clock.time(outage.from_us)}, service stopped" in text
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.parametrize(("kind", "state"), [("crash", "down"), ("isolate", "cut off")])
 def test_absence_of_a_diverged_validator_explains_outages_until_it_fetches_the_state(kind, state):
     absence = {"kind": kind, "node": "v1", "at": "1.2s", "until": "40s"}
@@ -211,6 +213,7 @@ def test_qbft_validator_that_goes_back_fetches_the_blocks_that_it_had_decided():
     assert {node.height for node in summary.nodes} == {summary.height}
 
 
+@pytest.mark.usefixtures("without_summary_runs")
 @pytest.mark.parametrize("protocol", ["pbft", *sized([], ["qbft"])])
 def test_shipped_scenario_stops_after_the_50_payments_that_the_guide_quotes(protocol):
     changes = {"consensus.protocol": protocol, "faults[0].node": "random:2"}

@@ -121,7 +121,7 @@ def ample_auction() -> SalesDesk:
     return desk
 
 
-ROUNDS_EACH = (pricing, "debt_cap_parts", "_unit, rules)", "_unit, RuleSet(1))")
+ROUNDS_EACH = (pricing, "debt_cap_parts", "per_usd), rules)", "per_usd), RuleSet(1))")
 AS_ALLOTTED = (ForeignAllotments, "check", "self.have_ended = True", "pass")
 
 MUTANTS: dict[str, tuple[Callable[[], SalesDesk], Edit, str]] = {
