@@ -12,13 +12,14 @@ keep their numbers from the first run.
 import re
 from collections.abc import Sequence
 from contextlib import suppress
+from copy import deepcopy
 from itertools import product
 from typing import Final, NamedTuple
 
 from chainsim.report.wording.variants.settings import Settings, targets_of
 from chainsim.support.text.prose import first_few, join_with_and
 from scenarios.loading.reading.shipped_expectations import DROPPED_KEYS
-from scenarios.syntax.raw import Raw
+from scenarios.syntax.raw import Raw, tables_with_paths
 from scenarios.values.units import UnitError, parse_duration
 
 ABSENT: Final = "(none)"
@@ -40,6 +41,17 @@ _FIELD_OF_ENTRY: Final = re.compile(rf"((?:{'|'.join(MATCHED)})\[\d+\])\.(.*)")
 
 Setting = tuple[str, ...]
 """A setting's path, followed by its value in each run: ``("faults[0].at", "3s", "5s")``."""
+
+
+def without_origins(document: Raw) -> Raw:
+    """Returns a copy without the files and lines that the loader notes in workloads and their
+    steps. They serve messages, and are no settings."""
+    document = deepcopy(document)
+    for _, workload in tables_with_paths(document, "workload"):
+        workload.pop("origin", None)
+        for _, step in tables_with_paths(workload, "steps"):
+            step.pop("origin", None)
+    return document
 
 
 def align_documents(documents: Sequence[Raw]) -> list[Raw]:

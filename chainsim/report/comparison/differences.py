@@ -21,7 +21,12 @@ import msgspec
 from chainsim.report.comparison import compared_amounts
 from chainsim.report.comparison.compared_figures import figure_change, number_change
 from chainsim.report.comparison.compared_money import Effect, comparable_harms, has_comparable_money
-from chainsim.report.comparison.compared_settings import ABSENT, align_documents, edits_of
+from chainsim.report.comparison.compared_settings import (
+    ABSENT,
+    align_documents,
+    edits_of,
+    without_origins,
+)
 from chainsim.report.comparison.comparison_words import comparison_text, effect_of_change
 from chainsim.report.comparison.run_names import names_by_difference
 from chainsim.report.replay.observed import read_summary
@@ -145,7 +150,7 @@ def compare(
     names such as "with crash" to the folders.
     """
     summaries = [read_summary(folder) for folder in folders]
-    documents = align_documents([_scenario(folder) for folder in folders])
+    documents = align_documents([without_origins(_scenario(folder)) for folder in folders])
     # For each run's scenario: its fields as raw texts (``stated``), and as texts for people.
     stated = [dict(_flatten(document)) for document in documents]
     wordings = list(map(Settings, documents, (run.clock for run in summaries)))

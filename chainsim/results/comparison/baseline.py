@@ -22,7 +22,6 @@ from msgspec.structs import replace
 
 from chainsim.results.comparison.calls import same_steps
 from chainsim.results.comparison.causes import Causes
-from chainsim.results.comparison.gains import open_claims
 from chainsim.results.comparison.harm import Match, business_key, harms, step_key
 from chainsim.results.tables.settlements.movement import Lateness, Leg, Movement, Plan
 from chainsim.results.tables.settlements.table import SettlementTable
@@ -62,11 +61,8 @@ class Join:
         self.extra_credit: Final = Counter(table.lent)
         """The unpaid credit beyond that of the run without faults, by (account, currency)."""
         self.extra_credit.subtract(baseline.lent)
-        self.extra_coupons: Final = open_claims(table, "coupon")
-        """The unpaid coupons that parties are owed, beyond those without faults."""
-        self.extra_coupons.subtract(open_claims(baseline, "coupon"))
-        self.has_other_debts: Final = open_claims(table, "debt") != open_claims(baseline, "debt")
-        """Whether the two runs end with different open debts in contracts."""
+        self.runs: Final = table, baseline
+        """The settlements of this run and of the baseline, without comparisons."""
         unmatched = dict(_keyed_rows(baseline))
         matches = []
         for key, (row, account) in _keyed_rows(table):

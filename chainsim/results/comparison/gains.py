@@ -7,9 +7,7 @@ issuer that failed to sell its bonds would seem to have lost the whole sum.
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.changes import Cost, Gain
-from chainsim.results.values.money.obligations import Kind
 from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.outcomes.current_prices import CurrentPrices
 
@@ -25,20 +23,6 @@ def issuers_debts(
     for asset, difference in supply.items():
         if (series := prices.series.get(asset)) and series.issuer_account:
             yield Cost(party=owner(series.issuer_account), asset=asset, difference=-difference)
-
-
-def open_claims(table: SettlementTable, kind: Kind) -> Counter[tuple[str, str]]:
-    """What each (party, asset) is still owed in rows of this ``kind``, less what it owes.
-    A debt that is written off or forgiven no longer counts."""
-    claims = Counter[tuple[str, str]]()
-    for row in table.rows:
-        if row.kind != kind or row.ending or not row.is_binding:
-            continue
-        for account in row.amounts:
-            for leg in row.legs(account):
-                claims[table.owner(leg.source), leg.asset] -= leg.amount
-                claims[table.owner(leg.target), leg.asset] += leg.amount
-    return claims
 
 
 def gains(costs: Iterable[Cost], prices: CurrentPrices) -> list[Gain]:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Sequence
 from msgspec import UNSET
 
 from chainsim.checks.context import CheckContext
+from chainsim.results.comparison import claims
 from chainsim.results.comparison.baseline import Holding, Join
 from chainsim.results.comparison.causes import Causes
 from chainsim.results.comparison.gains import gains, issuers_debts
@@ -59,7 +60,10 @@ def compare(
     ]
     costs = _costs(balances, join)
     receipts = tuple(_receipt(pair, cause) for pair, cause in differences[:MAX_ROWS])
-    net_gains = _net_gains(costs, join, prices)
+    unvalued = claims.contracts_with_unknown_claims(*join.runs)
+    unpaid = _unpaid(join, with_debts=not unvalued)
+    owned = [*costs, *unpaid]
+    net_gains = gains([*owned, *issuers_debts(owned, prices, table.owner)], prices)
     assets = {row.asset for rows in (costs, balances, net_gains) for row in rows}
     for receipt in receipts:
         assets.update(receipt.undisturbed_amounts, receipt.disturbed_amounts)
@@ -76,9 +80,8 @@ def compare(
         if table.owner(winner.account) != table.owner(loser.account)
     ]
     is_arranged = any(fault.arranges_blocks() for fault in context.faults)
-    # Only its contract knows what an open debt is worth: the lender of a repo holds the bonds, but
-    # must return them. So there is no net figure then, except that an attack's takings always show.
-    has_gains = is_arranged or (bool(balances) and not join.has_other_debts)
+    # An attack's takings always show, if need be without the debts.
+    has_gains = is_arranged or (bool(balances or net_gains) and not unvalued)
     return Changes(
         receipts=receipts,
         balances=_largest_rows(balances, lambda row: (abs(row.disturbed - row.undisturbed), 0)),
@@ -90,17 +93,23 @@ def compare(
         decimals=dict(table.decimals),
         races=tuple(races) or UNSET,
         gains=_extremes(net_gains) if has_gains else UNSET,
+        counts_unpaid=(has_gains and bool(unpaid)) or UNSET,
+        unvalued_contracts=tuple(unvalued) or UNSET,
         is_arranged=is_arranged or UNSET,
     )
 
 
-def _net_gains(costs: Sequence[Cost], join: Join, prices: CurrentPrices) -> list[Gain]:
-    """Value the differences in all that the parties hold, are owed, and owe."""
-    claims = [
+def _unpaid(join: Join, *, with_debts: bool) -> list[Cost]:
+    """Return the differences in what the parties are still owed, less what they owe."""
+    owed = claims.unpaid_coupons(*join.runs)
+    owed.update(claims.missed_payments(join.table))
+    if with_debts:
+        owed.update(claims.open_debts(*join.runs))
+    return [
         Cost(party=party, asset=asset, difference=difference)
-        for (party, asset), difference in join.extra_coupons.items()
+        for (party, asset), difference in owed.items()
+        if difference
     ]
-    return gains([*costs, *claims, *issuers_debts(costs, prices, join.table.owner)], prices)
 
 
 def _extremes(ranked: Sequence[Gain]) -> tuple[Gain, ...]:

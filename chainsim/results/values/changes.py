@@ -260,12 +260,17 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
     ``winner``, ``loser`` and ``cause``, where two purchases changed places, and in each run
     ``max_abroad`` or ``max_investors`` stopped the second."""
     gains: tuple[Gain, ...] | msgspec.UnsetType = msgspec.UNSET
-    """Who gained and who lost how much; set if ``is_arranged``, or if balances differ and the open
-    debts of contracts don't. Each row has ``party``, ``asset`` and ``amount``, from the largest
+    """Who gained and who lost how much; set if ``is_arranged``, or if balances differ and there are
+    no ``unvalued_contracts``. Each row has ``party``, ``asset`` and ``amount``, from the largest
     gain to the largest loss, which is negative. All holdings count, also reserved ones, at this
-    run's last current prices with accrued interest. A series counts against its issuer, and unpaid
-    coupons count in full. Several currencies are added up in USD, where their rates are known. Open
-    orders, trades and contracts' debts have no value here."""
+    run's last current prices with accrued interest. A series counts against its issuer. Several
+    currencies are added up in USD, where their rates are known. Open orders and trades have no
+    value here."""
+    counts_unpaid: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if ``gains`` counts open debts, unpaid coupons or missed payments."""
+    unvalued_contracts: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The contracts with open debts whose collateral may have changed hands; set if there are
+    any."""
     is_arranged: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if an attack has ``on_propose``."""
 

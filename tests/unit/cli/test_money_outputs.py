@@ -154,7 +154,12 @@ def test_compare_finds_no_difference_in_what_an_older_run_did_not_record(chainsi
 def test_run_of_several_scenarios_keeps_what_the_closing_line_omits(chainsim, small, outage):
     shown = chainsim("run", "./close.toml", small, "--junit", "out.xml").stdout
     for text in (shown, Path("out.xml").read_text(), outage.verdict):
-        for phrase in ("700 JPY failed", "950.25 EUR missed", "lost 700 JPY", "no service"):
+        for phrase in (
+            "700 JPY failed",
+            "950.25 EUR missed",
+            "ends with 700 JPY less",
+            "no service",
+        ):
             assert phrase in text
 
 

@@ -8,6 +8,7 @@ from chainsim.report.comparison.compared_settings import (
     align_documents,
     describe,
     edits_of,
+    without_origins,
 )
 from chainsim.report.comparison.differences import _flatten
 from chainsim.report.wording.variants.settings import Settings
@@ -82,3 +83,11 @@ def test_expectations_that_an_option_dropped_are_no_edits():
     dropped, seed = ("expect.min_height", "20", ABSENT), ("seed", "1", "2")
     assert edits_of([dropped, seed]).settings == [dropped, seed]
     assert edits_of([dropped, seed, (BY_HAND, ABSENT, "True")]).settings == [seed]
+
+
+def test_the_place_of_a_step_in_its_file_is_no_setting():
+    contracts = {"goods": {"origin": "Chile"}}
+    steps = [{"at": "1s", "origin": "a.toml, line 7"}]
+    document = {"workload": [{"steps": steps}, {"origin": "prices.csv"}], "contracts": contracts}
+    expected = {"workload": [{"steps": [{"at": "1s"}]}, {}], "contracts": contracts}
+    assert without_origins(document) == expected

@@ -9,6 +9,7 @@ from typing import Final
 
 from chainsim.results.values.changes import ChangedReceipt, Changes, Cost, Gain, Kind
 from chainsim.support.text.amounts import amount
+from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.scales import spoken
 
@@ -50,18 +51,38 @@ def changes_headline(changes: Changes) -> str:
 
 
 def gains_phrase(changes: Changes, name: Callable[[str], str] = str) -> str:
-    """Names the party that gained most and the one that lost most; empty if there is neither."""
+    """Names the party that gained most and the one that lost most, or says why that is unknown.
+    The phrase is empty if nobody gained or lost."""
     gains = changes.gains or ()
     winners = [gain for gain in gains if gain.amount > 0]
     losers = [gain for gain in reversed(gains) if gain.amount < 0]
     named = winners[:1] + losers[:1]
     if not named:
-        return ""
-    phrase = " and ".join(f"{name(gain.party)} {gained(changes, gain, spoken)}" for gain in named)
+        return gains_caveat(changes) if changes.unvalued_contracts else ""
+    phrase = " and ".join(f"{name(gain.party)} {_with_offset(changes, gain)}" for gain in named)
     phrase = f"against the run without faults, {phrase}"
     if others := {gain.party for gain in gains} - {gain.party for gain in named}:
         phrase += f"; {plural(len(others), 'other holder')} gained or lost too"
-    return phrase
+    return "; ".join(filter(None, (phrase, gains_caveat(changes))))
+
+
+def _with_offset(changes: Changes, gain: Gain) -> str:
+    """A gain with the same party's loss in an asset without a price, or the reverse. Otherwise a
+    buyer that missed a purchase would seem to have won its price."""
+    words = gained(changes, gain, spoken)
+    for other in changes.gains or ():
+        if other.party == gain.party and other.amount * gain.amount < 0:
+            return f"{words} (but {gained(changes, other, spoken)})"
+    return words
+
+
+def gains_caveat(changes: Changes) -> str:
+    """Says how the gains treat what is still unpaid; empty if that makes no difference."""
+    if contracts := changes.unvalued_contracts:
+        result = "some debts are left out" if changes.gains else "net gains are unknown"
+        where = join_with_and(first_few(contracts))
+        return f"{result}, as the collateral of an open debt in {where} may have changed hands"
+    return "open debts and missed payments count in full" if changes.counts_unpaid else ""
 
 
 def gained(changes: Changes, gain: Gain, format_amount: Callable[..., str] = amount) -> str:

@@ -180,7 +180,12 @@ def gains_table(summary: RunSummary, names: Names, limit: int) -> Table:
         (names.party(gain.party), changes_wording.gained(changes, gain)) for gain in gains[:limit]
     ]
     title = title_with_branch("Net gains and losses from the faults, at current prices", summary)
-    return Table(title, ("", ""), rows, left_out(len(gains) - len(rows)))
+    caveat = changes_wording.gains_caveat(changes)
+    if caveat and not rows:
+        text = caveat if changes.unvalued_contracts else f"none, since {caveat}"
+        return Table(title, ("",), [(text,)])
+    note = "; ".join(filter(None, (left_out(len(gains) - len(rows)), caveat)))
+    return Table(title, ("", ""), rows, note)
 
 
 def change_tables(summary: RunSummary, names: Names, limit: int) -> Iterator[Table]:

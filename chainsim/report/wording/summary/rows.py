@@ -16,6 +16,7 @@ This module, ``validator_rows`` and ``settings_rows`` make rows with these label
 - ``settled``, ``delayed``, ``late``, ``failed``, ``open``: The value of the settlements with each
   outcome.
 - ``CONTRACT``: Under each contract's name, its figures at the end; ``-`` if one has no value.
+- ``net``: Who gained and who lost most through the faults.
 - ``cause``: Why settlements failed or were late.
 - ``escaped``, ``extra``: What settled only because of the faults: despite an order, or in all.
 - ``stranded``: The customers' holdings at an exchange whose licence is suspended or revoked.
@@ -68,6 +69,7 @@ from chainsim.report.wording.outcome.steps import failed_steps
 from chainsim.report.wording.outcome.verdict import open_request_warnings
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
+from chainsim.report.wording.settlements.changes import gains_phrase
 from chainsim.report.wording.story.opening import warnings
 from chainsim.report.wording.story.setback_groups import MIN_DELAY_US
 from chainsim.report.wording.summary import validator_rows
@@ -162,6 +164,8 @@ def figures(
     yield from _contract_rows(summary)
     for clause in shortfall_clauses(summary.shortfalls, summary.clock, "shortfall" in reported):
         yield Row("shortfall", with_branch_prefix(summary, clause), Topic.WARNING, "warning")
+    if "changed" not in reported:
+        yield Row("net", _gains_text(summary), Topic.LOSS, "warning")
     yield from _loss_rows(summary)
     for limit in (summary.highlights or Highlights()).above_limits or ():
         yield Row("limit", with_branch_prefix(summary, excess(limit)), Topic.LOSS, "warning")
@@ -202,6 +206,10 @@ def figures(
     yield from (Row("credit", text) for text in credit_wording.totals(summary.money))
     yield Row("refused", refusal_counts_text(summary), Topic.ROUTINE)
     yield from (Row("note", text) for text in (*losses(summary), *remarks(summary)))
+
+
+def _gains_text(summary: RunSummary) -> str:
+    return with_branch_prefix(summary, gains_phrase(summary.changes)) if summary.changes else ""
 
 
 def _contract_rows(summary: RunSummary) -> Iterator[Row]:
@@ -409,6 +417,8 @@ def _planned_time_suffix(summary: RunSummary, column: Literal[Breach, "open"]) -
 
 def _warnings(summary: RunSummary, reported: Container[str]) -> Iterator[str]:
     for phrase in warnings(summary):
+        if phrase.topic == "changed" and _gains_text(summary):  # The row "net" says it.
+            continue
         if phrase.topic not in SHOWN_ELSEWHERE and phrase.topic not in reported:
             yield phrase.text
     yield from verb_warnings(summary)
