@@ -157,7 +157,7 @@ def test_run_of_several_scenarios_keeps_what_the_closing_line_omits(chainsim, sm
         for phrase in (
             "700 JPY failed",
             "950.25 EUR missed",
-            "ends with 700 JPY less",
+            "changed 2 balances",
             "no service",
         ):
             assert phrase in text
