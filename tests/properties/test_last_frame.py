@@ -85,6 +85,8 @@ def test_the_last_frame_agrees_with_the_summary(seed: int) -> None:
     assert chart_figure(text, "requests offered") == f"{len(requests.rows)} in all"
     assert chart_figure(text, "requests served") == f"{final} in all"
     assert chart_figure(text, "backlog").split()[0] == str(len(requests.open))
+    rest = re.findall(r"\d+", chart_figure(text, "backlog"))
+    assert final + sum(map(int, rest)) == summary.transactions.offered
     peak = short_wait(measured["longest_wait"].value)
     assert chart_figure(text, "wait for finality") == f"peak {peak}"
 

@@ -32,6 +32,8 @@ JITTER_US: Final = 100_000
 """A lag that exceeds the calm one by no more than this has not begun to rise."""
 REPLIES_US: Final = 200_000
 """The results of one block reach their clients within about this time."""
+SHRINKING_RATIO: Final = 1.25
+"""The served rate must exceed the offered one by this factor, because both fluctuate."""
 
 
 class Load(NamedTuple):
@@ -43,6 +45,11 @@ class Load(NamedTuple):
     growing_since_us: int | None
     """When the backlog began to grow; None unless it has grown throughout the window."""
 
+    @property
+    def is_shrinking(self) -> bool:
+        """Whether there is a backlog, and clearly more requests are served than offered."""
+        return self.backlog > 0 and self.served_per_hour > self.offered_per_hour * SHRINKING_RATIO
+
 
 class LoadLog:
     """The times at which requests arrived, became final, and left for any reason."""
@@ -51,6 +58,10 @@ class LoadLog:
         self.arrived_us: Final = array("q")
         self.final_us: Final = array("q")
         self.left_us: Final = array("q")
+        self.given_up_us: Final = array("q")
+        self.withdrawn_us: Final = array("q")
+        """The arrivals of the steps that waited for earlier ones, and then were not needed, as
+        after a refusal. They were part of the backlog, but never became requests."""
         self._calm_us = self._calm_lag_us = 0
         """The time and the lag of the last departure that showed no more than a mild rise."""
         self._rising_since_us = 0
@@ -84,6 +95,10 @@ class LoadLog:
             self._calm_us, self._calm_lag_us = at_us, lag_us
         if lag_us <= self._calm_lag_us + JITTER_US:
             self._rising_since_us = at_us
+
+    def offered_before(self, at_us: int) -> int:
+        """The number of requests that were due before a time, as the summary counts them."""
+        return bisect_left(self.arrived_us, at_us) - bisect_left(self.withdrawn_us, at_us)
 
     def _lag_us(self, left: int, excused: int = 0) -> int:
         """The lag after this number of departures, without ``excused`` of the waiting requests."""

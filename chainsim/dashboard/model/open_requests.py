@@ -6,7 +6,7 @@ handlers only append times, in which a frame finds the *columns* of its charts b
 """
 
 from array import array
-from bisect import bisect_left
+from bisect import bisect_left, insort
 from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence
 from functools import lru_cache, partial
@@ -63,8 +63,8 @@ class OpenRequests:
         self._oldest_us: Final = times([NEVER_US])
         """After each of those changes: the start of the oldest open request."""
         self.load: Final = LoadLog()
-        self._held: Final[set[object]] = set()
-        """The plan's steps that are due, but wait for earlier ones before they are offered."""
+        self._held: Final[dict[object, int]] = {}
+        """The arrival of each step that is due, but waits for earlier ones before it is offered."""
         self._plan: Final = simulation.plan
         self._held_in_verbs: Final[set[object]] = set()
         """Those of them that belong to *verbs*, such as ``pay``, which run one after the other."""
@@ -164,7 +164,7 @@ class OpenRequests:
 
     def _on_held(self, record: records.Held) -> None:
         if record.step not in self._held:
-            self._held.add(record.step)
+            self._held[record.step] = record.at_us
             if record.step < len(self._plan) and self._plan[record.step].verb:
                 self._held_in_verbs.add(record.step)
             self.load.arrived_us.append(record.at_us)
@@ -172,16 +172,18 @@ class OpenRequests:
     def _release(self, record: records.Offered | records.Dropped) -> None:
         """Takes a held step off the backlog, because it won't become a request."""
         if record.step in self._held:
+            insort(self.load.withdrawn_us, self._held[record.step])
             self._unhold(record.step)
             self.load.leave(record.at_us)
 
     def _unhold(self, step: object) -> None:
-        self._held.remove(step)
+        del self._held[step]
         self._held_in_verbs.discard(step)
 
     def _on_refused(self, record: records.Refused) -> None:
         request = self._requests.rows.get((record.node, record.ticket))
-        self._end(record, request or self._requests.sent(record.node, record.number))
+        if self._end(record, request or self._requests.sent(record.node, record.number)):
+            self.load.given_up_us.append(record.at_us)
         self._note_oldest(record)
 
     def _on_final(self, record: records.Final) -> None:

@@ -253,6 +253,12 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         from_us, until_us = self.overloads[-1] if self.overloads else (0, 0)
         return from_us if until_us == NEVER_US else None
 
+    @property
+    def is_backlog_clearing(self) -> bool:
+        """Whether an overload still lasts, but its backlog shrinks. It can't in an ended run."""
+        is_overloaded = self.overloaded_since_us is not None
+        return is_overloaded and self.mode != "OVER" and self.load.is_shrinking
+
     @cached_property
     def stretches(self) -> dict[NodeId, list[Stretch]]:
         faults = self.scenario.faults

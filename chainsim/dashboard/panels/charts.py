@@ -41,7 +41,7 @@ class Chart(NamedTuple):
 def charts(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[Row]:
     """Draws the charts in ``height`` rows together."""
     rows = []
-    for titles, figure, bars in _charts(scene, axis, height):
+    for titles, figure, bars in _charts(scene, axis, height, columns.labels - columns.name):
         title = cells(f"   {fitting(titles, columns.name - 4)}", columns.name)
         label = title + cells(figure, columns.labels - columns.name)
         for line in bars:
@@ -53,7 +53,7 @@ def charts(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[
     return rows
 
 
-def _charts(scene: Scene, axis: TimeAxis, height: int) -> list[Chart]:
+def _charts(scene: Scene, axis: TimeAxis, height: int, figure_width: int) -> list[Chart]:
     """The charts from the top down. Three rows have no room for the waits, and two rows none for
     the offered requests. The figures come from ``scene.load``, so they don't depend on the axis."""
     log, load, edges_us = scene.lanes.requests.load, scene.load, axis.edges_us
@@ -62,16 +62,21 @@ def _charts(scene: Scene, axis: TimeAxis, height: int) -> list[Chart]:
         edges_us = [min(edge_us, scene.reading.requests.end_us + 1) for edge_us in edges_us]
     arrived = [bisect_left(log.arrived_us, edge_us) for edge_us in edges_us]
     final = [bisect_left(log.final_us, edge_us) for edge_us in edges_us]
-    left = final
+    left, due = final, arrived
     if len(log.left_us) > len(log.final_us):
         left = [bisect_left(log.left_us, edge_us) for edge_us in edges_us]
-    offers = [last - first for first, last in pairwise(arrived)]
+        due = [log.offered_before(edge_us) for edge_us in edges_us]
+    offers = [last - first for first, last in pairwise(due)]
     finals = [last - first for first, last in pairwise(final)]
     backlogs = [came - went for came, went in zip(arrived[1:], left[1:], strict=True)]
     offered, served = short_rate(load.offered_per_hour), short_rate(load.served_per_hour)
-    total = ""
+    total, backlog = "", plural(backlogs[-1], "request")
     if scene.mode == "OVER":
-        offered, served, total = f"{arrived[-1]:,}", f"{final[-1]:,}", " in all"
+        offered, served, total = f"{due[-1]:,}", f"{final[-1]:,}", " in all"
+        # Each offered request was served, is in the backlog, or was given up.
+        if given_up := bisect_left(log.given_up_us, edges_us[-1]):
+            rest_of_offer = f"{backlogs[-1]:,} + {given_up:,}"
+            backlog = fitting((f"{rest_of_offer} given up", f"{rest_of_offer} lost"), figure_width)
     served += f" of {offered}" if height < 3 else total
 
     # The two rates have the same height and scale. "meter", "flow" and "heat" are colour gradients.
@@ -85,7 +90,7 @@ def _charts(scene: Scene, axis: TimeAxis, height: int) -> list[Chart]:
     rest = height - len(shown) * rate_rows
     usual = load.served_per_hour * MIN_WAIT_SCALE_US // HOUR_US
     bars = _bars(backlogs, rest - rest // 2, "heat", max(MIN_BACKLOG_SCALE, usual, *backlogs))
-    shown.append(Chart(("backlog",), plural(backlogs[-1], "request"), bars))
+    shown.append(Chart(("backlog",), backlog, bars))
     if rest > 1:
         waits_us = scene.lanes.requests.waits_us(edges_us)  # including those of open requests
         bars = _bars(waits_us, rest // 2, "heat", max(MIN_WAIT_SCALE_US, *waits_us))

@@ -15,7 +15,7 @@ from rich.cells import cell_len
 
 from chainsim.dashboard.model.notices import Notice
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.model.vitals import money_safety
+from chainsim.dashboard.model.vitals import money_safety, quorum_of
 from chainsim.dashboard.panels.headline import TONES
 from chainsim.dashboard.panels.lanes import APART, BYZANTINE, IMPAIRED, LEADS, UNABLE
 from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrap_lines
@@ -207,16 +207,19 @@ def _service(scene: Scene) -> Iterator[Entry]:
 
 
 def _outage_entries(scene: Scene, outage: Outage) -> Iterator[Entry]:
-    """Yields an outage. If the quorum was lost only in its course, that has an entry of its own."""
+    """Yields an outage. A loss of the quorum has an entry of its own if it began later, or if it
+    has ended while the outage goes on."""
     mark, weight = ("•", "bad"), outage.length_us if outage.is_over else NEVER_US
     text = "service stopped"
     if outage.origin.state == "no-quorum":
         losses = Service(outage.periods).spans("no-quorum")
         from_us, until_us = next(loss for loss in losses if outage.origin.from_us < loss[1])
-        if from_us == outage.from_us:
+        # A quorum that returns in this instant is not in the service's periods yet.
+        is_just_back = until_us == scene.now_us and quorum_of(scene).spare >= 0
+        is_over = outage.is_over or until_us < outage.until_us or is_just_back
+        if from_us == outage.from_us and is_over == outage.is_over:
             text = "stopped: quorum lost"
         else:
-            is_over = outage.is_over or until_us < outage.until_us
             length = long_duration(until_us - from_us) if is_over else _lasting(scene)
             yield Entry(from_us, Rank.OUTAGE, mark, "quorum lost", length, weight=weight)
     length = long_duration(outage.length_us) if outage.is_over else _lasting(scene)

@@ -18,6 +18,7 @@ from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.model.vitals import Flow, Health
 from chainsim.dashboard.panels.lanes import LOOKS
 from chainsim.dashboard.panels.rows import Row, fitting, row, rule, span, spread
+from chainsim.dashboard.sentences.failed_money import failed_sums
 from chainsim.dashboard.sentences.health import causes, money_problems, result_reasons
 from chainsim.dashboard.sentences.situation import names_of, time_words, waited
 from chainsim.dashboard.sentences.wording import short_amount, short_wait, whole_amount
@@ -37,6 +38,7 @@ HUES: Final = {
     Flow.WAITING: "warn",
     Flow.RESUMED: "warn",
     Flow.OVERLOADED: "warn",
+    Flow.CLEARING: "warn",
     Flow.STALLED: "fail",
     Flow.ENDED: "",
 }
@@ -84,18 +86,18 @@ def tiles(scene: Scene, widths: Sequence[int], *, has_asides: bool) -> list[Row]
 def cause(scene: Scene, width: int) -> Row:
     """Draws the line that explains the tiles' state, in its longest wording that fits."""
     hue = HUES[vitals.network_of(scene).health]
-    if hue == "ok" and any(money_problems(scene)):
-        hue = "fail" if _money_tile(scene).hue == "fail" else "warn"
     wordings = causes(scene)
-    # The other views have a note on the result.
-    if (
-        hue == "ok"
-        and scene.tab == scene.info.tabs[0]
-        and scene.verdict
-        and scene.verdict[0].reasons
-    ):
-        hue = "fail" if scene.verdict[0].tone == "bad" else "warn"
-        wordings = result_reasons(scene.verdict[0])
+    # If the network is healthy, the line has the worst other news. ``causes`` has that on money.
+    if hue == "ok":
+        result = scene.verdict[0] if scene.verdict and scene.verdict[0].reasons else None
+        if any(money_problems(scene)):
+            hue = "fail" if _money_tile(scene).hue == "fail" else "warn"
+        elif result and result.tone == "bad":
+            hue, wordings = "fail", result_reasons(result)
+        elif failed_sums(scene):
+            hue = "warn"
+        elif result:
+            hue, wordings = "warn", result_reasons(result)
     style = f"{hue}.bold" if hue in ("warn", "fail") else ""
     return row("  ", span(fitting(wordings, width - 2), style))
 
@@ -161,6 +163,8 @@ def _quorum_tile(scene: Scene) -> Tile:
         counts = f"{quorum.voting} vote, {quorum.slow} slow"
         figures = [f"{counts}, need {quorum.needed}", counts, f"{quorum.slow} slow"]
         aside = f"{quorum.slow} can't keep up"
+        if scene.is_backlog_clearing:
+            aside = "the backlog is clearing"
         if quorum.has_only_slow_spares:
             word, aside = "SLOW SPARE", "a failure may stall it"
     if scene.fork:

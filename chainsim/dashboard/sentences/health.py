@@ -25,6 +25,7 @@ from chainsim.dashboard.model.open_requests import Waiter
 from chainsim.dashboard.model.scene import Scene, Statement
 from chainsim.dashboard.model.vitals import Flow, Health, has_cut_links, network_of, speed_health
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
+from chainsim.dashboard.sentences.failed_money import failure_clauses
 from chainsim.dashboard.sentences.situation import names_of, request_name, time_words
 from chainsim.dashboard.sentences.wording import short_rate
 from chainsim.report.wording.names import own_system
@@ -165,6 +166,9 @@ def _while_healthy(scene: Scene, absent: list[str], stall: str) -> Iterator[str]
         yield sentences([f"{stall}, although {who} part"])
         return
     troubles = list(money_problems(scene))
+    # What has failed comes last, and gives way to what is wrong now if there is no room for both.
+    for failure in failure_clauses(scene):
+        yield "; ".join([*absent[:1], *troubles, failure]) + "."
     yield from (f"{clause}; {'; '.join(troubles) or f'{who} part'}." for clause in absent)
     if troubles:
         yield f"{'; '.join(troubles)}, although {who} part."
@@ -324,11 +328,11 @@ def _service_clauses(scene: Scene, level: Detail) -> Iterator[str]:
     if scene.margin.halted and not scene.margin.needs_byzantine and scene.troubles:
         if scene.margin.lacks_leader:
             yield "no other validator may lead"
-    elif period.state == "saturated":
+    elif period.state == "saturated" and not scene.is_backlog_clearing:
         limit = f"{reason} is the limit" if reason.kind == "queue-full" else str(reason)
         is_brief = level in BRIEF or not limit
         yield "the ledger is overloaded" if is_brief else f"the ledger is overloaded: {limit}"
-    elif cause := str(reason):
+    elif period.state != "saturated" and (cause := str(reason)):
         yield cause
     elif period.state == "changing-leader" or scene.view_change:
         # If all validators are well again, nothing else would name the one that failed.
@@ -339,14 +343,23 @@ def _service_clauses(scene: Scene, level: Detail) -> Iterator[str]:
             else "a new leader is needed"
         )
     elif scene.overloaded_since_us is not None:
-        offered, served, backlog, _ = scene.load
-        figures = f"{plural(backlog, 'request')} waiting"
-        if offered > served:
-            figures = f"{short_rate(offered)} offered, {short_rate(served)} served, {figures}"
-        yield "the ledger is overloaded" + ("" if level in BRIEF else f": {figures}")
+        yield _backlog_clause(scene, level)
     elif not scene.troubles and has_cut_links(scene):
         yield "some links between validators are cut"
     if setting := _setting_clause(scene):
         yield setting
     if scene.unsafe_checks:
         yield "a rule of the ledger has been violated"
+
+
+def _backlog_clause(scene: Scene, level: Detail) -> str:
+    """Says whether an overload goes on or its backlog is clearing, with the rates that show it."""
+    offered, served, backlog, _ = scene.load
+    rates = f"{short_rate(offered)} offered, {short_rate(served)} served"
+    if scene.is_backlog_clearing:
+        state, figures = "an overload's backlog is clearing", f"{rates}, {backlog:,} waiting"
+    else:
+        state, figures = "the ledger is overloaded", f"{plural(backlog, 'request')} waiting"
+        if offered > served:
+            figures = f"{rates}, {figures}"
+    return state if level in BRIEF else f"{state}: {figures}"

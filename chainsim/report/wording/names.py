@@ -81,6 +81,22 @@ class FaultNames:
             or "a participant"
         )
 
+    def in_cause(self, cause: Cause) -> Cause:
+        """Returns a copy of the cause of a failure, with names in place of the parties' ids."""
+        if move := cause.move:
+            move = replace(move, subject=self.party(move.subject), to=self.party(move.to))
+            return replace(cause, move=move, delay=cause.delay and self.in_cause(cause.delay))
+        censor = cause.censor and self.party(cause.censor)
+        party, *others = map(self.party, cause.parties)
+        nodes = cause.entry_nodes
+        nodes = nodes and tuple((self.party(node), trouble) for node, trouble in nodes)
+        return replace(cause, party=party, others=tuple(others), censor=censor, entry_nodes=nodes)
+
+    def in_order(self, order: AuthorityOrder) -> AuthorityOrder:
+        """Returns a copy of an authority's order, such as a freeze, with the authority's id
+        replaced by its name."""
+        return replace(order, authority=self.party(order.authority))
+
     def are_validators(self, nodes: Iterable[str]) -> bool:
         return self._members.issuperset(nodes)
 
@@ -141,22 +157,6 @@ class Names(FaultNames):
     def account(self, id_: str) -> str:
         """Returns an account's id, preceded by its holder's name if the id doesn't show it."""
         return party_label(id_, self._unspelled_names)
-
-    def in_cause(self, cause: Cause) -> Cause:
-        """Returns a copy of the cause of a failure, with names in place of the parties' ids."""
-        if move := cause.move:
-            move = replace(move, subject=self.party(move.subject), to=self.party(move.to))
-            return replace(cause, move=move, delay=cause.delay and self.in_cause(cause.delay))
-        censor = cause.censor and self.party(cause.censor)
-        party, *others = map(self.party, cause.parties)
-        nodes = cause.entry_nodes
-        nodes = nodes and tuple((self.party(node), trouble) for node, trouble in nodes)
-        return replace(cause, party=party, others=tuple(others), censor=censor, entry_nodes=nodes)
-
-    def in_order(self, order: AuthorityOrder) -> AuthorityOrder:
-        """Returns a copy of an authority's order, such as a freeze, with the authority's id
-        replaced by its name."""
-        return replace(order, authority=self.party(order.authority))
 
     def cause(self, cause: Cause) -> str:
         """Describes why a result differs from the run without faults."""
