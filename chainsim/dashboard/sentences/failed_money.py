@@ -50,7 +50,7 @@ def _sole_parties(market: Market, count: int) -> tuple[str, str] | None:
     """The payer and the payee, if all ``count`` failed settlements have the same two."""
     # The market keeps only the latest items, so it may lack some of the failures.
     rows = (row for item in (*market.ended, *market.held) for row in item.rows)
-    pairs = []
+    pairs: list[tuple[str, ...]] = []
     for row in rows:
         if row.outcome in FAILURES and not row.blocked_by:
             pairs += (tuple(map(market.table.owner, row.sides(account))) for account in row.amounts)

@@ -40,7 +40,8 @@ def test_steps_that_a_refusal_made_needless_do_not_count_as_offered() -> None:
 
 @pytest.mark.usefixtures("without_summary_runs")
 def test_requests_that_were_given_up_are_named_beside_the_backlog() -> None:
-    app = ended(load_text(TEXT, overrides=["clients.patience=300ms"]))
+    faults = "faults=['crash node=v0 at=1s', 'crash node=dealer-a mode=amnesia at=1200ms for=1s']"
+    app = ended(load_text(TEXT, overrides=[faults]))
     counts = app.run.result.transactions
     assert totals(screen(app, 80, 24)) == [
         f"{counts.offered} in all",
