@@ -47,6 +47,9 @@ def with_missed_calls(table: SettlementTable, other: SettlementTable) -> Settlem
     """
     steps = same_steps(table, other)
     debts = {_debt_key(row) for row in table.rows if row.kind == "debt" and not row.is_void}
+    paid_parts = {
+        _part_key(row, row.plan.step) for row in table.rows if row.kind == "debt" and row.settled_us
+    }
     paying_steps: dict[Hashable, RequestRow] = {}
     moved = defaultdict[int | None, list[Movement]](list)
     for row in other.rows:
@@ -54,7 +57,9 @@ def with_missed_calls(table: SettlementTable, other: SettlementTable) -> Settlem
         if step is None or not row.is_of_contract:
             continue
         if row.kind == "debt" and _debt_key(row) in debts:
-            paying_steps[_debt_key(row)] = step
+            # The rest doesn't wait for a call that has paid the same part in both runs.
+            if _part_key(row, step.step) not in paid_parts:
+                paying_steps[_debt_key(row)] = step
         else:
             moved[step.step].append(row)
 
@@ -95,6 +100,11 @@ def missed_declarations(table: SettlementTable, other: SettlementTable) -> Itera
 
 def _debt_key(row: Movement) -> Hashable:
     return business_key(row, 0), row.debtor
+
+
+def _part_key(row: Movement, step: int | None) -> Hashable:
+    """Identifies the part of a debt that a step has paid."""
+    return _debt_key(row), step, tuple(row.amounts.values())
 
 
 def _linked_to_payment(row: Movement, paying_steps: dict[Hashable, RequestRow]) -> Movement:
