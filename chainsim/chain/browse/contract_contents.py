@@ -159,5 +159,6 @@ def _debts_section(
     for debt in shown:
         due = str(debt.due_date) if debt.due_us is None else time_text(debt.due_us)
         amount = units.text(debt.amount.minor, debt.amount.asset)
-        rows.append((str(debt.number), debt.debtor, debt.creditor, amount, due))
-    return Section("Debts", rows, (">debt", "debtor", "creditor", ">amount", "due"), omitted)
+        rows.append((str(debt.number), debt.debtor, debt.creditor, amount, due, debt.outcome))
+    columns = (">debt", "debtor", "creditor", ">amount", "due", "state")
+    return Section("Debts", rows, columns, omitted)

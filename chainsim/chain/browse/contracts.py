@@ -18,6 +18,7 @@ from chainsim.chain.browse.contract_contents import (
     content_sections,
 )
 from chainsim.chain.browse.layout import Screen, Section
+from chainsim.chain.browse.overdue import PassedDeadlines
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.wording import cut, facts
 from chainsim.chain.state import LedgerState
@@ -45,9 +46,8 @@ def read_contract(deployed: DeployedContract, source: Source) -> values.Contract
         return contract
     contents = stored_contents(source.state, source.subjects).of(deployed.id)
     tables = {name: list(rows) for name, rows in contents.tables.items()}
-    return replace(
-        contract, tables=tables, holds=tuple(contents.holds), debts=tuple(contents.debts)
-    )
+    debts = tuple(map(PassedDeadlines.of_stored(source).judged, contents.debts))
+    return replace(contract, tables=tables, holds=tuple(contents.holds), debts=debts)
 
 
 def stored_contents(state: LedgerState, subjects: Subjects) -> ContentsIndex:

@@ -8,9 +8,10 @@ it, with the balance after it. Each deal has a *reference*: the text by which it
 
 import datetime
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+from chainsim.chain.browse.deal_prices import DealPrices
 from chainsim.chain.browse.entries import id_of
 from chainsim.chain.browse.outcomes import deal_of
 from chainsim.chain.browse.statement_values import Amount, DealLine
@@ -25,6 +26,7 @@ from nodes.ledger.issuance.series import series_from_body
 from nodes.ledger.outcomes.custody import is_move
 from nodes.ledger.outcomes.deals import ordering_account, step_of
 from nodes.ledger.outcomes.settled_deals import SettledDeal, settled_deals
+from nodes.ledger.servicing.coupons import with_rate_fixing
 from nodes.ledger.store import kinds
 from nodes.ledger.succession import first_state
 from nodes.ledger.values.codes import OK
@@ -48,11 +50,19 @@ class BookedDeal(NamedTuple):
 class DealBook:
     """The deals of one chain. It takes receipts in the order of their execution."""
 
-    def __init__(self, genesis: Genesis, subjects: Subjects) -> None:
+    def __init__(
+        self,
+        genesis: Genesis,
+        subjects: Subjects,
+        latest_terms: Callable[[str], Series | None] | None = None,
+    ) -> None:
+        """``latest_terms`` gives a series as the ledger's state has it, if that is at hand."""
         self.subjects: Final = subjects
         self.series: Final[dict[str, Series | None]] = {
             series.id: series for series in genesis.series
         }
+        self._latest_terms: Final = latest_terms or self.series.get
+        self._prices: Final = DealPrices(genesis)
         # A chain that continues an earlier one begins on that chain's business day.
         day = first_state(genesis).values.get(kinds.DAY) if genesis.predecessor else None
         self.date = day.date if day else None
@@ -111,12 +121,15 @@ class DealBook:
     def _remember_receipt(self, receipt: ReceiptRow, reference: str) -> None:
         """Remembers what later deals need from a receipt: the date, a series or a reference."""
         self.subjects.learn(receipt.body)
+        self._prices.learn((receipt.height, receipt.position), receipt.body)
         key, kind = deal_of(receipt), step_of(receipt.type).kind
         match body := receipt.body:
             case tx.DayOpen():
                 self.date = body.date
             case tx.SeriesDefine():
                 self.series[body.id] = series_from_body(body)
+            case tx.RateFixing() if series := self.series.get(body.series):
+                self.series[body.series] = with_rate_fixing(series, body)
             case _ if kind == "order":
                 self._references[*key, ordering_account(body)] = reference
             case _ if kind == "bid" and "number" in receipt.data:
@@ -152,6 +165,8 @@ class DealBook:
         counterparty = owners.get(deal.taker if gives else deal.giver)
         if deal.kind in ("mint", "burn") and receipt.sender != owner:
             counterparty = receipt.sender
+        place, series = (receipt.height, receipt.position), self._latest_terms(deal.asset)
+        clean_price = self._prices.price(deal, place, series, self.subjects.units)
         return DealLine(
             id=f"{receipt.height}.{receipt.position}.{booked.number}",
             kind=deal.kind,
@@ -159,11 +174,12 @@ class DealBook:
             height=receipt.height,
             time_us=receipt.time_us,
             transaction=id_of(receipt),
-            line=deal_line(deal, receipt.sender, self.subjects),
+            line=deal_line(deal, clean_price, receipt.sender, self.subjects),
             counterparty=counterparty,
             asset=deal.asset,
             quantity=None if deal.quantity is None else self._amount(deal.quantity, deal.asset),
             price=price_of(deal, self.subjects.units),
+            clean_price=clean_price,
             cash=None if deal.cash is None else self._amount(deal.cash, deal.currency),
             tax=self._amount(deal.tax, deal.currency) if deal.tax else None,
             reference=booked.reference,

@@ -26,6 +26,7 @@ DEBT_COLUMNS: Final = (
     "amount",
     "due_us",
     "due_date",
+    "outcome",
 )
 
 
@@ -58,8 +59,10 @@ def _contract_tables(source: Source) -> Iterator[DerivedTable]:
     # A run without contracts must not pay for these imports.
     from chainsim.chain.browse.contract_rows import flat_table
     from chainsim.chain.browse.contracts import stored_contents
+    from chainsim.chain.browse.overdue import PassedDeadlines
 
     index = stored_contents(source.state, source.subjects)
+    deadlines = PassedDeadlines.of_stored(source)
     holds: list[Row] = []
     debts: list[Row] = []
     taken: set[str] = set()
@@ -71,8 +74,8 @@ def _contract_tables(source: Source) -> Iterator[DerivedTable]:
             yield DerivedTable(table_name, *flat_table(rows))
         for hold in contents.holds:
             holds.append((id_, hold.number, hold.account, hold.amount.asset, hold.amount.minor))
-        for debt in contents.debts:
+        for debt in map(deadlines.judged, contents.debts):
             terms = debt.amount.asset, debt.amount.minor, debt.due_us, debt.due_date
-            debts.append((id_, debt.number, debt.debtor, debt.creditor, *terms))
+            debts.append((id_, debt.number, debt.debtor, debt.creditor, *terms, debt.outcome))
     yield DerivedTable("contract_holds", HOLD_COLUMNS, holds)
     yield DerivedTable("contract_debts", DEBT_COLUMNS, debts)

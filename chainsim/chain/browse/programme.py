@@ -13,6 +13,7 @@ from functools import partial
 import msgspec
 from msgspec.structs import replace
 
+from chainsim.chain.browse.deal_prices import DealPrices
 from chainsim.chain.browse.gains import Gain
 from chainsim.chain.browse.holder_limits import holder_limits_in, stored_history
 from chainsim.chain.browse.programme_history import (
@@ -175,7 +176,7 @@ def programme_of(
     vaults' ``statements`` show the attestations that the ledger refused. ``by_day`` gives the
     prices and the peaks. ``trades`` are those up to the state's block."""
     sums, stated = _sums_by_series(state), statements or {}
-    log = trades or TradeLog()
+    log = trades or TradeLog(DealPrices(state.genesis))
     cap = used = unused = None
     if (cap_cents := state.genesis.policies.programme_cap_cents) is not None:
         counted = state.get(*kinds.PROGRAMME)

@@ -152,10 +152,10 @@ def _deals_of_call(value: values.Transaction, source: Source, limit: int | None)
     lines = []
     if source.genesis.contracts and value.postings:
         [receipt] = lookup.receipts(source.database, height=value.height, position=value.position)
-        lines = [
-            (deal_line(deal, value.sender, source.subjects),)
-            for deal in contract_deals(receipt.data)
-        ]
+        for deal in contract_deals(receipt.data):
+            place, series = (receipt.height, receipt.position), source.latest_terms(deal.asset)
+            price = source.deal_prices.price(deal, place, series, source.subjects.units)
+            lines.append((deal_line(deal, price, value.sender, source.subjects),))
     shown, omitted = cut(lines, limit)
     return Section("Deals", shown, (), omitted)
 

@@ -23,6 +23,7 @@ import msgspec
 from chainsim.chain import lookup
 from chainsim.chain.browse import traced
 from chainsim.chain.browse.days import Days
+from chainsim.chain.browse.deal_prices import DealPrices
 from chainsim.chain.browse.token_values import (
     TokenValue,
     prices_in_scenario,
@@ -358,7 +359,18 @@ class Source:
     @cached_property
     def trades(self) -> TradeLog:
         """The trades of tokens; none if the state is unknown."""
-        return stored_trades(self.database, self.state) if self.state else TradeLog()
+        if self.state is None:
+            return TradeLog(self.deal_prices)
+        return stored_trades(self.database, self.state)
+
+    @cached_property
+    def deal_prices(self) -> DealPrices:
+        return DealPrices.of_stored(self.database, self.genesis)
+
+    def latest_terms(self, asset: str) -> Series | None:
+        """A series with the rates that were set since its definition; None for cash."""
+        defined = self.assets.get(asset)
+        return self.state.get(kinds.SERIES, asset) if defined and self.state else defined
 
     def value(self, minor: int, asset: str) -> TokenValue | None:
         """Values a quantity of a series after the last block. Returns None for cash, and if the

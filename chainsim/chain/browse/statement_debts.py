@@ -13,8 +13,9 @@ from msgspec.structs import asdict, replace
 from chainsim.chain import lookup
 from chainsim.chain.browse.contract_contents import debt_of
 from chainsim.chain.browse.entries import id_of
+from chainsim.chain.browse.overdue import PassedDeadlines
 from chainsim.chain.browse.source import Source
-from chainsim.chain.browse.statement_values import DebtOutcome, StatementDebt
+from chainsim.chain.browse.statement_values import ContractDebt, DebtOutcome, StatementDebt
 from nodes.ledger.store import kinds
 from nodes.ledger.values.contract_records import DEBT, DebtChange, Owed, notes_in
 
@@ -23,9 +24,9 @@ _OUTCOMES: Final[dict[str, DebtOutcome]] = {"defaulted": "written-off", "cancell
 
 def debts_by_account(source: Source) -> dict[str, list[StatementDebt]]:
     """The unpaid debts of which each account is the debtor or the creditor. Those that were written
-    off come first, so that a table which is cut still shows them, and the open ones next."""
+    off come first, so that a table which is cut still shows them, then the overdue ones."""
     debts = [*_open_debts(source), *_ended_debts(source)]
-    ranks = {"written-off": 0, "open": 1, "forgiven": 2}
+    ranks = {"written-off": 0, "overdue": 1, "open": 2, "forgiven": 3}
     debts.sort(key=lambda pair: (ranks[pair[1].outcome], pair[1].number))
     by_account = defaultdict(list)
     for owed, debt in debts:
@@ -36,8 +37,10 @@ def debts_by_account(source: Source) -> dict[str, list[StatementDebt]]:
 
 def _open_debts(source: Source) -> Iterator[tuple[Owed, StatementDebt]]:
     if source.state:
+        deadlines = PassedDeadlines.of_stored(source)
         for (_, number), owed in source.state.entries(kinds.OWED).items():
-            yield owed, _as_open(int(number), owed, source)
+            debt = deadlines.judged(debt_of(int(number), owed, source.subjects))
+            yield owed, _with_contract(debt, owed)
 
 
 def _ended_debts(source: Source) -> Iterator[tuple[Owed, StatementDebt]]:
@@ -45,12 +48,15 @@ def _ended_debts(source: Source) -> Iterator[tuple[Owed, StatementDebt]]:
     for receipt in lookup.receipts_mentioning(source.database, DEBT):
         for change in notes_in(receipt.data.items(), DEBT, DebtChange):
             if outcome := _OUTCOMES.get(change.kind):
-                debt = _as_open(change.number, change.owed, source)
+                debt = debt_of(change.number, change.owed, source.subjects)
                 ended = replace(
-                    debt, outcome=outcome, ended_us=receipt.time_us, transaction=id_of(receipt)
+                    _with_contract(debt, change.owed),
+                    outcome=outcome,
+                    ended_us=receipt.time_us,
+                    transaction=id_of(receipt),
                 )
                 yield change.owed, ended
 
 
-def _as_open(number: int, owed: Owed, source: Source) -> StatementDebt:
-    return StatementDebt(**asdict(debt_of(number, owed, source.subjects)), contract=owed.contract)
+def _with_contract(debt: ContractDebt, owed: Owed) -> StatementDebt:
+    return StatementDebt(**asdict(debt), contract=owed.contract)

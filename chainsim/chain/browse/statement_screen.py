@@ -27,8 +27,6 @@ def statement_sections(
         sections += _statement(statement, source, limit), _reservations(statement, source, limit)
         if statement.debts:
             sections.append(_debts(statement, source, limit))
-    if any(line.price is not None for statement in statements for line in statement.deals):
-        sections.append(Section("", [("The prices of bonds include accrued interest.",)]))
     return sections
 
 
@@ -48,7 +46,7 @@ def _debts(statement: Statement, source: Source, limit: int | None) -> Section:
     rows = []
     for debt in shown:
         due = debt.due_date if debt.due_us is None else source.moment_text(debt.due_us)
-        verb = "owes" if debt.outcome == "open" else "owed"
+        verb = "owes" if debt.ended_us is None else "owed"
         text = f"{debt.debtor} {verb} it to {debt.creditor} by {due}, as debt {debt.number}"
         outcome: Cell = debt.outcome
         if debt.transaction and debt.ended_us is not None:

@@ -66,6 +66,8 @@ class DealLine(msgspec.Struct, frozen=True, kw_only=True):
     """The amount of the asset that was transferred; absent for a coupon."""
     price: Decimal | None
     """``cash`` for 100 of face value, or else for one unit."""
+    clean_price: Decimal | None = None
+    """``price`` without accrued interest, as ``line`` gives it."""
     cash: Amount | None
     """The cash paid for the asset or as its income, with accrued interest and before ``tax``. A
     transfer has none."""
@@ -90,6 +92,10 @@ class Reservation(msgspec.Struct, frozen=True):
     amount: Amount
 
 
+DebtOutcome = Literal["open", "overdue", "written-off", "forgiven"]
+"""The state of an unpaid debt. An ``overdue`` one is ``unpaid`` in the table of settlements."""
+
+
 class ContractDebt(msgspec.Struct, frozen=True, kw_only=True):
     """A debt that a contract has recorded. ``amount`` is the part that is still unpaid. It is due
     at the block time ``due_us``, or else by the end of the business day ``due_date``."""
@@ -100,16 +106,13 @@ class ContractDebt(msgspec.Struct, frozen=True, kw_only=True):
     amount: Amount
     due_us: int | None
     due_date: datetime.date | None
-
-
-DebtOutcome = Literal["open", "written-off", "forgiven"]
+    outcome: DebtOutcome = "open"
 
 
 class StatementDebt(ContractDebt, frozen=True, kw_only=True):
-    """A debt that is still open, or that its contract has ended without payment."""
+    """A debt that is still owed, or that its contract has ended without payment."""
 
     contract: str
-    outcome: DebtOutcome = "open"
     ended_us: int | None = None
     """The time of the block that ended it."""
     transaction: str | None = None
@@ -139,4 +142,4 @@ class Statement(msgspec.Struct, frozen=True):
     """The firm that keeps the account. It and ``reservations`` need the ledger's state."""
     debts: tuple[StatementDebt, ...] = ()
     """The unpaid debts of contracts that the account owes or is owed. Their ``outcome`` is
-    ``written-off``, ``forgiven`` or, if the state is known, ``open``."""
+    ``written-off``, ``forgiven`` or, if the state is known, ``open`` or ``overdue``."""

@@ -46,7 +46,7 @@ class Statements:
         from chainsim.chain.browse.deal_book import DealBook
 
         source = self._source
-        book = DealBook(source.genesis, source.subjects)
+        book = DealBook(source.genesis, source.subjects, source.latest_terms)
         book.series.update(source.assets)
         postings = defaultdict(list)
         for row in lookup.postings(source.database):

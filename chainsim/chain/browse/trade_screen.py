@@ -14,7 +14,6 @@ from chainsim.chain.browse.value_screen import official_price_text, price_text
 from chainsim.chain.browse.wording import cut, link
 
 BARS: Final = "▁▂▃▄▅▆▇█"
-REMARK: Final = "Traded prices include accrued interest, and don't move the official ones."
 
 type Traded = Sequence[tuple[TradedPrices, TokenValue | None]]
 """The traded prices of some tokens, each with its token's official value if that is known."""
@@ -32,8 +31,6 @@ def traded_sections(traded: Traded, limit: int | None, *, with_charts: bool) -> 
     if charts := [(token, chart) for token, chart in charts if chart]:
         title = f"Trades in order, from the low ({BARS[0]}) to the high ({BARS[-1]})"
         sections.append(Section(title, charts))
-    if any(value and value.price_currency is None for _, value in shown):  # debt bears interest
-        sections.append(Section("", [(REMARK,)]))
     return sections
 
 

@@ -9,18 +9,20 @@ official price, which ``token_values`` has.
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from decimal import Decimal
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
 from chainsim.chain import lookup
+from chainsim.chain.browse.deal_prices import CALENDAR_TYPES, DealPrices
 from chainsim.chain.browse.statement_values import Amount
 from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
 from chainsim.checks.results import all_receipts
 from chainsim.support.text.amounts import Units, unit_of
-from chainsim.support.text.deals import price_of, to_major_units
+from chainsim.support.text.deals import to_major_units
 from nodes.block import Block
+from nodes.ledger import transactions as tx
 from nodes.ledger.outcomes.deals import types_of
 from nodes.ledger.outcomes.settled_deals import SettledDeal, settled_deals
 from nodes.ledger.store import kinds
@@ -50,7 +52,7 @@ class SettledTrade(msgspec.Struct, frozen=True, kw_only=True):
     cash: Amount
     """The payment."""
     price: Decimal
-    """The payment for 100 of face value, with any accrued interest, or for one unit."""
+    """The payment for 100 of face value, less accrued interest, or for one unit."""
     contract: str = ""
     """The contract that made it, if any."""
 
@@ -68,6 +70,14 @@ class TradedPrices(msgspec.Struct, frozen=True, kw_only=True):
     """The highest price."""
     samples: tuple[Decimal, ...]
     """The prices in order. Of more than 40 trades, it has 40 at even intervals."""
+
+
+class _Place(NamedTuple):
+    """The place of a receipt in the chain, and the time of its block."""
+
+    height: int
+    position: int
+    time_us: int
 
 
 class _Market:
@@ -102,7 +112,8 @@ class TradeLog:
     never change, so any state from the trade's block on will do.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, deal_prices: DealPrices) -> None:
+        self.deal_prices: Final = deal_prices
         self.trades: Final[list[SettledTrade]] = []
         """All trades, in the order of their execution."""
         self.counts: Final = Counter[str]()
@@ -116,22 +127,25 @@ class TradeLog:
         """Adds the trades in the next blocks of a running chain."""
         for block in blocks:
             for receipt in all_receipts(block):
-                if receipt.type in TRADING_TYPES and receipt.code == OK:
-                    place = block.header.height, block.header.time_us
+                if receipt.type in CALENDAR_TYPES and receipt.code == OK:
+                    body = tx.decode_body(block.batch.requests[receipt.index].operation)
+                    self.deal_prices.learn((receipt.height, receipt.index), body)
+                elif receipt.type in TRADING_TYPES and receipt.code == OK:
+                    place = _Place(receipt.height, receipt.index, block.header.time_us)
                     data = data_by_name(receipt.data)
                     self.add_receipt(place, receipt.type, data, receipt.postings, state)
 
     def add_receipt(
         self,
-        place: tuple[int, int],
+        place: _Place,
         type_name: str,
         data: Mapping[str, str],
         postings: Sequence[Posting],
         state: LedgerState,
     ) -> None:
-        """Adds the trades of an accepted receipt. ``place`` is its block's height and time."""
+        """Adds the trades of an accepted receipt."""
         for deal in settled_deals(type_name, data, postings):
-            if deal.kind == "trade" and (trade := _trade_of(deal, place, state)):
+            if deal.kind == "trade" and (trade := _trade_of(deal, place, state, self.deal_prices)):
                 series, currency = deal.asset, deal.currency
                 self.trades.append(trade)
                 self.counts[series] += 1
@@ -169,7 +183,7 @@ class TradeLog:
 
 def stored_trades(database: Database, state: LedgerState) -> TradeLog:
     """The trades of a stored chain, up to the block that left this ``state``."""
-    log = TradeLog()
+    log = TradeLog(DealPrices.of_stored(database, state.genesis))
     receipts = lookup.accepted(database, TRADING_TYPES)
     heights = {receipt.height for receipt in receipts if receipt.height <= state.height}
     rows = lookup.postings_by_receipt(database, heights) if heights else {}
@@ -179,14 +193,16 @@ def stored_trades(database: Database, state: LedgerState) -> TradeLog:
             postings = [
                 Posting(row.account, row.asset, row.partition, row.delta) for row in own_rows
             ]
-            place = receipt.height, receipt.time_us
+            place = _Place(receipt.height, receipt.position, receipt.time_us)
             log.add_receipt(place, receipt.type, receipt.data, postings, state)
     if state.genesis.predecessor or len(lookup.headers(database)) < state.height:
         log.count_unlisted(state)
     return log
 
 
-def _trade_of(deal: SettledDeal, place: tuple[int, int], state: LedgerState) -> SettledTrade | None:
+def _trade_of(
+    deal: SettledDeal, place: _Place, state: LedgerState, prices: DealPrices
+) -> SettledTrade | None:
     """The trade that a deal is; None if it is no secondary trade of a series."""
     parties = _secondary_parties(deal.asset, deal.giver, deal.taker, state)
     if parties is None:
@@ -194,12 +210,13 @@ def _trade_of(deal: SettledDeal, place: tuple[int, int], state: LedgerState) -> 
     # A contract may take one series as the payment for another.
     terms = filter(None, (state.get(kinds.SERIES, id_) for id_ in (deal.asset, deal.currency)))
     units = Units({series.id: unit_of(series) for series in terms}, dict(state.genesis.decimals))
-    price = price_of(deal, units)
+    traded = state.get(kinds.SERIES, deal.asset)
+    price = prices.price(deal, (place.height, place.position), traded, units)
     if price is None or deal.quantity is None or deal.cash is None:
         return None
     return SettledTrade(
-        height=place[0],
-        time_us=place[1],
+        height=place.height,
+        time_us=place.time_us,
         seller=parties[0],
         buyer=parties[1],
         quantity=_amount(deal.quantity, deal.asset, units),

@@ -340,7 +340,9 @@ def _proven_transaction(
     if "arguments" in free_text:
         free_text["arguments"] = arguments_text(free_text["arguments"], subjects.units)
     data = data_by_name(receipt.data)
-    deal_lines = tuple(deal_line(each, receipt.client, subjects) for each in contract_deals(data))
+    # A proof has neither the day nor the terms, which the clean price of a bond needs.
+    made = contract_deals(data)
+    deal_lines = tuple(deal_line(each, None, receipt.client, subjects) for each in made)
     if sent and sent.reference:
         free_text["reference"] = sent.reference
     code = shown_code(receipt.code, receipt.detail)

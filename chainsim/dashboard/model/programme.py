@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
+from chainsim.chain.browse.deal_prices import DealPrices
 from chainsim.chain.browse.programme import Token, asset_class_of, programme_of
 from chainsim.chain.browse.reserves import LastStatements, last_statements
 from chainsim.chain.browse.trades import TradeLog
@@ -83,7 +84,7 @@ class RegisterReader:
         self._register: Register | None = None
         self._source: object = None
         """Identifies the chain behind the register: (count of the run's restarts, its branch)."""
-        self._trades = TradeLog()
+        self._trades: TradeLog
         """The trades up to the register's block."""
         self._statements: dict[str, StockStatement] = {}
         """The last statement about each series, up to the register's block."""
@@ -116,7 +117,7 @@ class RegisterReader:
             first = self._register.programme.height + 1
         else:  # The run was rewound, or follows another branch.
             self._statements.clear()
-            self._trades = TradeLog()
+            self._trades = TradeLog(DealPrices(ledger.genesis))
             self._board = None
         new_blocks = _blocks(run, first, ledger.height)
         self._statements |= last_statements(stock_statements_in(new_blocks))

@@ -6,7 +6,7 @@ fit the box, so a frame never reads the rest of a long table.
 
 from collections.abc import Iterator
 from functools import partial
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from rich.cells import cell_len
 
@@ -19,6 +19,9 @@ from chainsim.dashboard.panels.rows import row, span
 from chainsim.dashboard.sentences.situation import short_time
 from chainsim.support.text.columns import column_widths
 
+if TYPE_CHECKING:
+    from chainsim.chain.browse.contract_contents import ContractContents
+
 ROW_LIMITS: Final = (3, 5, 8, 12, 20, 35, 60)
 """The numbers of rows that are tried. If even the first is too many, the box has further pages."""
 
@@ -27,8 +30,9 @@ def contract_tables(scene: Scene, width: int, height: int) -> Rows:
     """Draws the first rows of all tables, and the number of the others."""
     alert = ledger_note(scene, width)
     lines: Rows = []
+    contracts = _contents(scene)
     for limit in ROW_LIMITS:
-        screens = list(_screens(scene, limit, width - 2))
+        screens = list(_screens(scene, contracts, limit, width - 2))
         longer = [line for screen in screens for line in _lines(screen, width - 2)]
         fits = len(longer) + len(alert) < height
         if fits or not lines:
@@ -39,15 +43,32 @@ def contract_tables(scene: Scene, width: int, height: int) -> Rows:
     return boxes.box("holds, debts and tables", contents, width, height, scene.page)
 
 
-def _screens(scene: Scene, limit: int, width: int) -> Iterator[Screen]:
+def _contents(scene: Scene) -> dict[str, ContractContents]:
+    """The contents of each contract, with its overdue debts marked."""
+    # A run without contracts must not pay for this import.
+    from chainsim.chain.browse.overdue import PassedDeadlines
+
+    index = scene.register.contents
+    assert index is not None, "only a run with contracts has this view"
+    contracts = {id_: index.of(id_) for id_ in index.ids}
+    if any(contents.debts for contents in contracts.values()):
+        debts = (entry for entry in scene.market.table.rows if entry.kind == "debt")
+        missed = (debt.due.date or debt.due.at_us for debt in debts if debt.outcome == "unpaid")
+        deadlines = PassedDeadlines(scene.now_us, scene.today, missed)
+        for id_, contents in contracts.items():
+            contracts[id_] = contents._replace(debts=list(map(deadlines.judged, contents.debts)))
+    return contracts
+
+
+def _screens(
+    scene: Scene, contracts: dict[str, ContractContents], limit: int, width: int
+) -> Iterator[Screen]:
     """Yields a screen for each contract, whose title is the contract's id."""
     # A run without contracts must not pay for this import.
     from chainsim.chain.browse.contract_contents import content_sections
 
-    index, units = scene.register.contents, scene.model.subjects.units
-    assert index is not None, "only a run with contracts has this view"
-    for id_ in index.ids:
-        contents = index.of(id_)
+    units = scene.model.subjects.units
+    for id_, contents in contracts.items():
         sections = content_sections(contents, units, partial(short_time, scene), limit)
         # Holds and debts are money, so they go before the tables, onto the first page.
         tables = len(contents.tables)

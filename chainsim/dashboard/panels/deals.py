@@ -7,6 +7,7 @@ holds the state of the run for one frame.
 """
 
 from collections.abc import Iterator, Sequence
+from decimal import Decimal
 from itertools import islice
 from typing import Final, Literal, NamedTuple
 
@@ -19,7 +20,7 @@ from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.rows import Row, hanging, length_of, row, rule, span
 from chainsim.dashboard.sentences.situation import short_time
 from chainsim.dashboard.sentences.wording import short_amount, short_price, whole_amount
-from chainsim.support.text.deals import deal_line, price_of
+from chainsim.support.text.deals import deal_line
 from chainsim.support.text.receipts import explain_refusal
 from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import refusal_line, system_line, transaction_line
@@ -105,8 +106,10 @@ def receipt_lines(scene: Scene, business: Business) -> Iterator[Line]:
             register.cash_accounts,
             is_move=is_change_of_custodian,
         ):
-            plain = deal_line(deal, receipt.client, subjects, scene.info.party)
-            coloured = _purchase_wordings(scene, deal)
+            place, terms = (receipt.height, receipt.index), register.series.get(deal.asset)
+            price = register.trades.deal_prices.price(deal, place, terms, subjects.units)
+            plain = deal_line(deal, price, receipt.client, subjects, scene.info.party)
+            coloured = _purchase_wordings(scene, deal, price)
             wordings = ["".join(text for text, _ in wording) for wording in coloured]
             yield Line("settled", wordings or [plain], coloured)
         # An allotment in an auction lapses if it would break a limit on holders.
@@ -119,13 +122,12 @@ def receipt_lines(scene: Scene, business: Business) -> Iterator[Line]:
             )
 
 
-def _purchase_wordings(scene: Scene, deal: SettledDeal) -> list[Row]:
+def _purchase_wordings(scene: Scene, deal: SettledDeal, price: Decimal | None) -> list[Row]:
     """The coloured wordings of a trade or an allotment, the longest first; none for other deals.
 
     They are more compact than ``deal_line``, whose price an 80-column terminal would cut off.
     """
     subjects = scene.model.subjects
-    price = price_of(deal, subjects.units)
     buyer, seller = (subjects.owners.get(account) for account in (deal.taker, deal.giver))
     series = scene.register.series.get(deal.asset)
     if deal.kind not in ("trade", "allotment") or not (price and buyer and seller and series):

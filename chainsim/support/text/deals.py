@@ -50,8 +50,8 @@ def to_major_units(minor: int, asset: str, units: Units) -> Decimal:
 
 
 def price_of(deal: SettledDeal, units: Units) -> Decimal | None:
-    """Returns the deal's price to ten significant digits: per 100 of face value for debt, and
-    otherwise per unit. Returns None if the deal exchanges no asset for cash."""
+    """Returns the deal's cash to ten significant digits: per 100 of face value for debt, with any
+    accrued interest, and otherwise per unit. Returns None if it exchanges no asset for cash."""
     if deal.cash is None or not deal.quantity or deal.asset == deal.currency:
         return None
     unit = units.series.get(deal.asset)
@@ -62,7 +62,11 @@ def price_of(deal: SettledDeal, units: Units) -> Decimal | None:
 
 
 def deal_line(
-    deal: SettledDeal, sender: str, subjects: Subjects, name: Callable[[str], str] = str
+    deal: SettledDeal,
+    price: Decimal | None,
+    sender: str,
+    subjects: Subjects,
+    name: Callable[[str], str] = str,
 ) -> str:
     """Formats a deal as ``oasis sells 100.00 KZT of BILL to lotus for 99.90 KZT at 99.9``.
 
@@ -91,7 +95,7 @@ def deal_line(
         cash=cash,
         income="an income" if deal.is_income else "a coupon",
     )
-    if (price := price_of(deal, units)) is not None:
+    if price is not None:
         is_exchange = deal.asset in CURRENCIES or deal.asset in units.decimals
         rate = (
             rate_text(Fraction(price), deal.currency, deal.asset) if is_exchange else f"{price:,f}"

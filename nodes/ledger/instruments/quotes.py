@@ -149,7 +149,12 @@ def cost_of(
     day: datetime.date,
 ) -> Cash:
     """What a buyer pays for delivery on ``day``: the ``value_of``, with accrued interest."""
+    return value_of(genesis, series, quantity, price_e4 + accrued_on(series, closed, day))
+
+
+def accrued_on(series: Series, closed: ClosedDays, day: datetime.date) -> PriceE4:
+    """The interest per 100 of face value that a buyer owes for delivery on ``day``."""
     # No interest accrues outside the life of a series.
-    if not series.metal and series.issue_date <= day < series.maturity_date:
-        price_e4 += bonds.accrued_e4(series, day, ex_coupons(series, closed, day))
-    return value_of(genesis, series, quantity, price_e4)
+    if series.metal or not series.issue_date <= day < series.maturity_date:
+        return 0
+    return bonds.accrued_e4(series, day, ex_coupons(series, closed, day))

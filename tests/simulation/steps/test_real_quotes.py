@@ -11,7 +11,7 @@ import chainsim
 from chainsim.api.loading import load
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.amounts import Units
-from chainsim.support.text.deals import deal_line
+from chainsim.support.text.deals import deal_line, price_of
 from chainsim.support.text.exchange_rates import rate_text
 from chainsim.support.text.subjects import Subjects
 from consensus.encoding import encode
@@ -153,4 +153,5 @@ def test_a_rate_is_shown_the_way_round_in_which_it_is_at_least_1(rate, text):
 
 def test_an_exchange_of_currencies_shows_its_rate_and_not_a_tiny_price():
     deal = SettledDeal("trade", "a", "b", "VND", 27_300_000, {}, "USD", 100_000)
-    assert deal_line(deal, "a", Subjects(Units())).endswith(" at 27,300 VND per USD")
+    line = deal_line(deal, price_of(deal, Units()), "a", Subjects(Units()))
+    assert line.endswith(" at 27,300 VND per USD")

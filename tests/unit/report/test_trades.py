@@ -1,5 +1,6 @@
 """The dashboard, ``show`` and the report give the same trades, whatever caused them."""
 
+from datetime import date
 from decimal import Decimal
 
 import pytest
@@ -8,6 +9,7 @@ from msgspec.structs import replace
 import chainsim
 from chainsim.chain.browse.trades import TradeLog
 from chainsim.dashboard.model.market import reader
+from chainsim.dashboard.panels.deals import receipt_lines
 from chainsim.report.pages import trades as pages
 from chainsim.report.pages.ledger import read_ledger_measures
 from chainsim.results.figures.money.running import LOOK_AHEAD
@@ -81,7 +83,7 @@ def test_a_crowded_chart_keeps_the_outliers_and_the_last_trade(shown):
 def test_the_state_supplies_the_turnover_of_blocks_that_are_missing(run):
     source = run.chain._source
     with source.reading():
-        log = TradeLog()
+        log = TradeLog(source.trades.deal_prices)
         log.count_unlisted(source.state)
     assert (log.counts, log.turnover, log.trades) == ({"BOND": 1}, {"BOND": {"USD": 98_50}}, [])
 
@@ -94,11 +96,42 @@ def test_the_dashboard_has_the_stored_trades(run):
     assert (live.traded, live.turnover) == (stored.traded, stored.turnover)
 
 
+def test_traded_prices_are_those_agreed_whatever_interest_has_accrued(tmp_path):
+    sale = {"sell": "700 USD BOND", "from": "elm", "to": "ash"}
+    scenario = market(
+        sale | {"at": "1s", "price": 99},
+        sale | {"at": "7s", "price": 97.5},
+        sale | {"at": "13s", "price": 96.25},
+        calendar={"start": date(2027, 4, 6), "day": "5s"},
+        duration="15s",
+    )
+    scenario["genesis"]["series"][0] |= {"issue_date": date(2027, 3, 1)}
+    agreed = (99, Decimal("97.5"), Decimal("96.25"))
+    run = chainsim.run(scenario, out=tmp_path)
+    [traded] = run.chain.holders("BOND").traded
+    assert traded.samples == agreed
+
+    [bonds] = (each for each in run.chain.account("ash").statements if each.asset == "BOND")
+    assert tuple(line.clean_price for line in bonds.deals) == agreed
+    interest = [line.price - line.clean_price for line in bonds.deals]
+    assert 0 < interest[0] < interest[1] < interest[2]
+    assert bonds.deals[1].line.endswith(" at 97.5")
+
+    app = in_view(paused(run.scenario, 0), "market")
+    finish(app.run)
+    assert app.scene().register.trades.prices("BOND") == (traded,)
+    [_, sale, _] = (
+        each for each in app.scene().model.receipts if each.receipt.type == "DVP_SETTLE"
+    )
+    [line] = receipt_lines(app.scene(), sale)
+    assert line.wordings[-1].endswith(" at 97.50")
+
+
 def test_the_dashboard_shows_an_attackers_trades():
     app = in_view(paused(load("front-running", FAST), 6 * SECOND_US), "market")
     text = screen(app, 200, 60)
     assert "asia-fund buys 5.00m USD BOND from exchange-a" in " ".join(box(text, "latest deals"))
-    trades = "last trade 100.50 with interest, 100.00 to 100.50 in 6 trades"
+    trades = "last trade 100.50, 100.00 to 100.50 in 6 trades"
     assert box(text, "tokens")[1].startswith(trades)
 
 

@@ -20,7 +20,6 @@ from chainsim.dashboard.panels.market.boxes import Column, Contents, Rows, parag
 from chainsim.dashboard.panels.programme import cap_gauge, licences, limits, token_troubles
 from chainsim.dashboard.panels.rows import length_of, row, span, spread
 from chainsim.dashboard.sentences.wording import short_amount, short_price, whole_amount
-from nodes.ledger.instruments.presets import conventions
 
 CHART_CELLS: Final = range(7, 31)
 MIN_TRADED_RANGE: Final = Decimal("0.001")
@@ -85,8 +84,6 @@ def _traded_rows(scene: Scene, traded: TradedPrices, width: int, chart_cells: in
     terms = scene.register.series[series]
     if terms.metal or currency != terms.currency:
         last += row(span(f" {currency}", "strong"))
-    if not terms.metal and conventions(terms).coupon_type != "zero":
-        last += row(span(" with interest", "dim"))  # the official price excludes accrued interest
     low, high = short_price(traded.low), short_price(traded.high)
     extremes = "" if low == high else f", {low} to {high}"
     texts = [f"{extremes} in {traded.count:,} trades", extremes] if extremes else []

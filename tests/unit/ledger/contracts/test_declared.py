@@ -344,7 +344,7 @@ def test_statement_calls_a_declared_income_an_income() -> None:
     data = data_by_name(receipt.data)
     deal, *_ = settled_deals("PAY_DUE", data, receipt.postings, genesis.series[0])
     assert deal.is_income
-    assert " an income of " in deal_line(deal, "sbp", Subjects.of(genesis))
+    assert " an income of " in deal_line(deal, None, "sbp", Subjects.of(genesis))
 
 
 def test_redemption_for_no_cash_is_a_deal_of_the_issuer_and_no_burn() -> None:
