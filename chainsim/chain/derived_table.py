@@ -13,6 +13,8 @@ class DerivedTable(NamedTuple):
     name: str
     header: tuple[str, ...]
     rows: Sequence[Row]
+    unit: str | None = None
+    """The unit of its amounts, if they aren't in minor units as those of the stored tables."""
 
 
 def distinct_name(wanted: str, taken: set[str], max_length: int) -> str:

@@ -42,7 +42,7 @@ def _programme_tables(source: Source) -> Iterator[DerivedTable]:
     if days := history.rows():
         yield DerivedTable(HISTORY_TABLE, TokenDay._fields, days)
     if gains := history.gains():
-        yield DerivedTable("programme_gains", Gain.__struct_fields__, _gain_rows(gains))
+        yield DerivedTable("programme_gains", Gain.__struct_fields__, _gain_rows(gains), "US cents")
 
 
 def _gain_rows(gains: Sequence[Gain]) -> list[Row]:
@@ -71,7 +71,8 @@ def _contract_tables(source: Source) -> Iterator[DerivedTable]:
         # The dot keeps these names apart from those of all other tables.
         for name, rows in contents.tables.items():
             table_name = distinct_name(f"{id_}.{name}", taken, MAX_NAME_LENGTH)
-            yield DerivedTable(table_name, *flat_table(rows))
+            unit = "as the contract stores them: money has 14.65 for 14.65 EUR"
+            yield DerivedTable(table_name, *flat_table(rows), unit)
         for hold in contents.holds:
             holds.append((id_, hold.number, hold.account, hold.amount.asset, hold.amount.minor))
         for debt in map(deadlines.judged, contents.debts):

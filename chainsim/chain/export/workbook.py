@@ -35,10 +35,8 @@ UNITS: Final = (
     ("bonds and bills", "minor units of their face value: 100000 is 1,000.00 EUR"),
     ("commodities", "thousandths of their unit: 1500 is 1.5 fine ounces, or 1.5 tonnes"),
     ("columns that end in _us", "microseconds: 2000000 is 2 seconds"),
-    ("programme_gains", "US cents"),
-    ("a contract's own tables", "as the contract stores them: money has 14.65 for 14.65 EUR"),
 )
-"""The rows of the last sheet. The tables keep the columns and values that CSV has."""
+"""The first rows of the last sheet. The tables keep the columns and values that CSV has."""
 
 _CREATED: Final = datetime.datetime(2000, 1, 1, tzinfo=datetime.UTC)
 """A fixed creation time, so that one run always exports the same bytes."""
@@ -90,7 +88,8 @@ def _sheet_tables(
         for part, page in enumerate(_pages(rows), 1):
             name = table if part == 1 else f"{table} {part}"
             yield distinct_name(name, taken, MAX_NAME_LENGTH), header, page
-    yield "units", ("values", "unit"), UNITS
+    own_units = [(table.name, table.unit) for table in derived if table.unit]
+    yield "units", ("values", "unit"), (*UNITS, *own_units)
 
 
 def _pages(rows: Iterator[tuple[object, ...]]) -> Iterator[Iterable[tuple[object, ...]]]:

@@ -122,4 +122,5 @@ def test_exports_are_whole_keep_text_as_text_and_replace_no_edited_table(tmp_pat
     with zipfile.ZipFile(tmp_path / "run.xlsx") as book:
         xml = "".join(book.read(name).decode() for name in book.namelist())
     assert 'name="book.notes"' in xml
+    assert xml.count("as the contract stores them") == 1
     assert xml.count(f"<t>{FORMULA}</t>") == xml.count("<v>-1.50</v>") == 129
