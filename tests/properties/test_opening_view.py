@@ -25,7 +25,7 @@ TILES = {
     r"|(\d+|NO|SLOW) SPARE; \d+ vote, \d+ slow"
     r"|UNRELIABLE; (needs faulty votes|\d+ [a-z ]+, need \d+|too few links)",
     "money": r"(SAFE|NOT SAFE|SHORTFALL|ESCAPED|OVERDUE|UNSETTLED); \S",
-    "speed": r"(FLOWING|IDLE|WAITING|RESUMED|OVERLOADED|CLEARING|STALLED|ENDED)"
+    "speed": r"(FLOWING|IDLE|WAITING|RESUMED|OVERLOADED|EASING|STALLED|ENDED)"
     r"; (wait \d|no request)",
 }
 TITLES = re.compile(

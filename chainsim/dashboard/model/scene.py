@@ -254,7 +254,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return from_us if until_us == NEVER_US else None
 
     @property
-    def is_backlog_clearing(self) -> bool:
+    def is_backlog_shrinking(self) -> bool:
         """Whether an overload still lasts, but its backlog shrinks. It can't in an ended run."""
         is_overloaded = self.overloaded_since_us is not None
         return is_overloaded and self.mode != "OVER" and self.load.is_shrinking

@@ -49,7 +49,7 @@ class Flow(Enum):
     """An outage has ended within the recent time."""
     OVERLOADED = auto()
     """An overload's backlog has not cleared, or an exhausted resource makes requests late."""
-    CLEARING = auto()
+    EASING = auto()
     """An overload's backlog is left, but clearly more requests are served than offered."""
     STALLED = auto()
     """A request waits in an outage, or has outlasted the request time-out without any block."""
@@ -225,7 +225,7 @@ def speed_health(scene: Scene) -> Speed:
     elif is_overdue or (state in OUTAGE_STATES and lanes.requests.oldest_open_us <= now_us):
         flow = Flow.STALLED
     elif scene.overloaded_since_us is not None:
-        flow = Flow.CLEARING if scene.is_backlog_clearing else Flow.OVERLOADED
+        flow = Flow.EASING if scene.is_backlog_shrinking else Flow.OVERLOADED
     elif now_us - max(lanes.requests.oldest_open_us, lanes.requests.last_final_us) >= RECENT_US:
         flow = Flow.WAITING
     elif any(

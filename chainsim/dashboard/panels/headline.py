@@ -61,13 +61,14 @@ def header(scene: Scene, width: int) -> Row:
     # except that the date may shrink to its weekday.
     protocol, day = scene.scenario.consensus.protocol, scene.ledger.day
     why = " (extended by --live)" if scene.is_lengthened else ""
+    has_limit = info.clock.is_real and mode != "OVER"
     optional = {
         "stop": f"  stops at: {scene.breakpoint}" if scene.breakpoint else "",
         "date": f"  {scene.today:%a %F}" if scene.today else "",
         "protocol": f"  {protocol.upper() if protocol in PROTOCOLS else protocol}",
         "seed": f"  seed {info.seed}",
         "day": f"  ledger day {day}" if day and day != scene.today else "",
-        "end": f"  until {info.clock.at(info.duration_us)}{why}" if info.clock.is_real else "",
+        "end": f"  until {info.clock.at(info.duration_us)}{why}" if has_limit else "",
     }
     if info.is_short or not info.clock.is_real:  # the date matters only if days pass
         optional = {key: optional[key] for key in ("stop", "protocol", "seed")} | optional

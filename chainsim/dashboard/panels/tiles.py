@@ -8,6 +8,7 @@ draws them. A *hue* is the name of a colour, such as ``warn``.
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain
 from typing import Final, NamedTuple
 
 from chainsim.dashboard.model import vitals
@@ -20,6 +21,7 @@ from chainsim.dashboard.panels.lanes import LOOKS
 from chainsim.dashboard.panels.rows import Row, fitting, row, rule, span, spread
 from chainsim.dashboard.sentences.failed_money import failed_sums
 from chainsim.dashboard.sentences.health import causes, money_problems, result_reasons
+from chainsim.dashboard.sentences.recovery import recovery_sentences
 from chainsim.dashboard.sentences.situation import names_of, time_words, waited
 from chainsim.dashboard.sentences.wording import short_amount, short_wait, whole_amount
 from chainsim.results.values.money.totals import Sum
@@ -38,7 +40,7 @@ HUES: Final = {
     Flow.WAITING: "warn",
     Flow.RESUMED: "warn",
     Flow.OVERLOADED: "warn",
-    Flow.CLEARING: "warn",
+    Flow.EASING: "warn",
     Flow.STALLED: "fail",
     Flow.ENDED: "",
 }
@@ -86,7 +88,7 @@ def tiles(scene: Scene, widths: Sequence[int], *, has_asides: bool) -> list[Row]
 def cause(scene: Scene, width: int) -> Row:
     """Draws the line that explains the tiles' state, in its longest wording that fits."""
     hue = HUES[vitals.network_of(scene).health]
-    wordings = causes(scene)
+    wordings = causes(scene, recovery_sentences(scene))
     # If the network is healthy, the line has the worst other news. ``causes`` has that on money.
     if hue == "ok":
         result = scene.verdict[0] if scene.verdict and scene.verdict[0].reasons else None
@@ -97,7 +99,9 @@ def cause(scene: Scene, width: int) -> Row:
         elif failed_sums(scene):
             hue = "warn"
         elif result:
-            hue, wordings = "warn", result_reasons(result)
+            warning = next(result_reasons(result))
+            with_recovery = (f"{warning} {recovery}" for recovery in recovery_sentences(scene))
+            hue, wordings = "warn", chain(with_recovery, result_reasons(result))
     style = f"{hue}.bold" if hue in ("warn", "fail") else ""
     return row("  ", span(fitting(wordings, width - 2), style))
 
@@ -163,8 +167,8 @@ def _quorum_tile(scene: Scene) -> Tile:
         counts = f"{quorum.voting} vote, {quorum.slow} slow"
         figures = [f"{counts}, need {quorum.needed}", counts, f"{quorum.slow} slow"]
         aside = f"{quorum.slow} can't keep up"
-        if scene.is_backlog_clearing:
-            aside = "the backlog is clearing"
+        if scene.is_backlog_shrinking:
+            aside = "the backlog is shrinking"
         if quorum.has_only_slow_spares:
             word, aside = "SLOW SPARE", "a failure may stall it"
     if scene.fork:
@@ -231,7 +235,8 @@ def _money_tile(scene: Scene) -> Tile:
 
 def _harm_figures(scene: Scene) -> tuple[State | None, list[str], str]:
     """Returns the money tile's state, figures and style: for overdue orders of authorities, or for
-    overdue, waiting, failed or blocked settlements, or else for a growing backlog."""
+    overdue, waiting, failed or blocked settlements, or else for a growing backlog or for the
+    payments in the ledger's queue."""
     if not scene.info.has_assets:
         return None, ["no assets"], ""
     market, harms = scene.market, HARMS
@@ -255,6 +260,9 @@ def _harm_figures(scene: Scene) -> tuple[State | None, list[str], str]:
         sums = {asset: part for asset, part in by_asset(market.under_way).items() if part}
         if sums:
             return None, _value_figures(scene, sums, "under way"), ""
+    queued = by_asset(item for item in market.under_way if item.is_queued)
+    if queued:
+        return None, _value_figures(scene, queued, "queued"), ""
     return None, ["nothing overdue"], ""
 
 

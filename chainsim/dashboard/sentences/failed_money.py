@@ -5,7 +5,7 @@ the money tile. The cause comes from the summary's *setbacks* (groups of settlem
 for one reason), so it is known only once the run is over.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.scene import Scene
@@ -15,8 +15,10 @@ from chainsim.report.wording.settlements.grounds import ledger_reason
 from chainsim.report.wording.settlements.setbacks import with_names
 from chainsim.report.wording.story.setback_clauses import because_clause
 from chainsim.results.values.money.obligations import FAILURES
+from chainsim.results.values.money.setbacks import Setback
 from chainsim.results.values.money.totals import Sum
 from chainsim.support.text.quantities import plural
+from chainsim.support.text.refusals import refusal
 
 
 def failed_sums(scene: Scene) -> dict[str, Sum]:
@@ -40,7 +42,7 @@ def failure_clauses(scene: Scene) -> Iterator[str]:
     if parties := _sole_parties(scene.market, count):
         whose = f" from {names.party(parties[0])} to {names.party(parties[1])}"
     # The cause is worth more than the parties, whom it often names.
-    for why in dict.fromkeys((_cause_ending(scene.market, names), "")):
+    for why in (*_cause_endings(scene.market, names), ""):
         yield f"{amount}{whose} failed to settle{why}"
         yield f"{amount}{whose} failed{why}"
         yield f"{amount} failed{why}"
@@ -60,20 +62,33 @@ def _sole_parties(market: Market, count: int) -> tuple[str, str] | None:
     return (payer, payee) if payer and payee and payer != payee else None
 
 
-def _cause_ending(market: Market, names: FaultNames) -> str:
-    """The end of a clause with the cause that all failures share; empty if none is known."""
+def _cause_endings(market: Market, names: FaultNames) -> Iterator[str]:
+    """Yields ever shorter ends of a clause with the cause that all failures share, if any."""
     failures = [
         with_names(setback, names)
         for setback in market.money.setbacks or ()
         if setback.result in FAILURES and not setback.is_rightly_blocked
     ]
     if not failures:
-        return ""
+        return
     cause = failures[0].cause
     roots = {setback.cause and setback.cause.root for setback in failures}
     if cause and cause.kind != "unknown" and len(roots) == 1:
-        return f", {because_clause(cause)}"
-    if all(setback.origin == "faults" for setback in failures):
-        return f", {because_clause(None)}"
-    reason = ledger_reason(market.money, *failures) if len(failures) == 1 else ""
-    return f": {reason}" if reason else ""
+        yield f", {because_clause(cause)}"
+    elif all(setback.origin == "faults" for setback in failures):
+        yield f", {because_clause(None)}"
+    else:
+        yield from (f": {reason}" for reason in _ledger_reasons(market, failures))
+
+
+def _ledger_reasons(market: Market, failures: Sequence[Setback]) -> Iterator[str]:
+    """Yields the summary's reason for the failures, and then shorter forms of a refusal."""
+    if len(failures) == 1 and (reason := ledger_reason(market.money, *failures)):
+        yield reason
+    codes = {setback.code for setback in failures}
+    if all(code.startswith("E_") for code in codes):
+        if len(codes) == 1:
+            why = refusal(failures[0].code)
+            yield f"the ledger refused it because {why}"
+            yield f"refused because {why}"
+        yield "the ledger refused it"

@@ -10,7 +10,7 @@ the validators are to losing their quorum. *Members* are the validators of the c
 *history* is the dashboard's list of past events.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from enum import Enum, auto
 from textwrap import shorten
 from typing import Final
@@ -26,7 +26,7 @@ from chainsim.dashboard.model.scene import Scene, Statement
 from chainsim.dashboard.model.vitals import Flow, Health, has_cut_links, network_of, speed_health
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
 from chainsim.dashboard.sentences.failed_money import failure_clauses
-from chainsim.dashboard.sentences.situation import names_of, request_name, time_words
+from chainsim.dashboard.sentences.situation import names_of, node_name, request_name, time_words
 from chainsim.dashboard.sentences.wording import short_rate
 from chainsim.report.wording.names import own_system
 from chainsim.report.wording.network import effects
@@ -58,11 +58,12 @@ class Detail(Enum):
 BRIEF: Final = (Detail.NUMBERS, Detail.LABELS)
 
 
-def causes(scene: Scene) -> Iterator[str]:
+def causes(scene: Scene, recoveries: Iterable[str] = ()) -> Iterator[str]:
     """Yields ever shorter wordings of the reason for the network's health.
 
     First, counts replace the validators' names. Then labels replace the clauses on impairments.
     Finally, the last clauses are dropped one by one, and "see history" takes their place.
+    ``recoveries`` are the wordings of past trouble, which is recalled if nothing is wrong now.
     """
     if scene.fork:
         yield from _fork_wordings(scene, scene.fork)
@@ -76,7 +77,7 @@ def causes(scene: Scene) -> Iterator[str]:
         yield "The validators boot."
         return
     if health is Health.HEALTHY:
-        yield from _while_healthy(scene, absent, stall if is_stalled else "")
+        yield from _while_healthy(scene, absent, stall if is_stalled else "", recoveries)
         return
     lead = f"{stall}: " if is_stalled and health is Health.DEGRADED else ""
     if margin.halted and not margin.needs_byzantine:
@@ -150,7 +151,9 @@ def _leader_clause(scene: Scene) -> str:
     return f", and {scene.info.name(scene.leader)} leads"
 
 
-def _while_healthy(scene: Scene, absent: list[str], stall: str) -> Iterator[str]:
+def _while_healthy(
+    scene: Scene, absent: list[str], stall: str, recoveries: Iterable[str]
+) -> Iterator[str]:
     """Yields ever shorter wordings for a healthy network.
 
     ``absent`` has the results of ``_absent_client_clauses``. ``stall`` is a clause such as "nothing
@@ -175,8 +178,12 @@ def _while_healthy(scene: Scene, absent: list[str], stall: str) -> Iterator[str]
         yield f"{troubles[0]}."
     else:
         yield from (f"{clause}." for clause in absent)
-        yield sentences([f"{who} part{_leader_clause(scene)}"])
-        yield sentences([f"{who} part"])
+        present = [sentences([f"{who} part{ending}"]) for ending in (_leader_clause(scene), "")]
+        # The tiles show the present too, so it gives way to the past if there is no room for both.
+        for recovery in recoveries:
+            yield from (f"{recovery} {sentence}" for sentence in present)
+            yield recovery
+        yield from present
 
 
 def _setting_clause(scene: Scene) -> str:
@@ -277,7 +284,7 @@ def _impairment_clause(scene: Scene, index: int, ids: list[NodeId], level: Detai
             return "all validators"
         if len(nodes) > 1 and level not in (Detail.TIMES, Detail.NAMES):
             return plural(len(nodes), "node")
-        return join_with_and(first_few(_node_name(scene, node) for node in nodes))
+        return join_with_and(first_few(node_name(scene, node) for node in nodes))
 
     if level in BRIEF:
         _, label, *_ = effects.labels(fault)
@@ -311,24 +318,18 @@ def _clause_ending(scene: Scene, ids: list[NodeId], *, has_other_times: bool) ->
     return ""
 
 
-def _node_name(scene: Scene, node: NodeId) -> str:
-    """The name of a validator, or of the client of a party that is also a validator."""
-    name = scene.info.name(party_of(node))
-    return name if party_of(node) == node else own_system(name)
-
-
 def _service_clauses(scene: Scene, level: Detail) -> Iterator[str]:
     """Yields a clause for each thing that is wrong now, other than the state of a validator."""
     period = scene.service.periods[-1]
     # The reason lists the validators' states as they were when the period began, so drop those.
-    names = tuple(_node_name(scene, node) for node in period.reason.nodes)
+    names = tuple(node_name(scene, node) for node in period.reason.nodes)
     reason = replace(period.reason, nodes=names, states=())
     if reason.timeout_us and reason.kind not in TEMPLATES:
         reason = replace(reason, kind="doubled-timeout")
     if scene.margin.halted and not scene.margin.needs_byzantine and scene.troubles:
         if scene.margin.lacks_leader:
             yield "no other validator may lead"
-    elif period.state == "saturated" and not scene.is_backlog_clearing:
+    elif period.state == "saturated" and not scene.is_backlog_shrinking:
         limit = f"{reason} is the limit" if reason.kind == "queue-full" else str(reason)
         is_brief = level in BRIEF or not limit
         yield "the ledger is overloaded" if is_brief else f"the ledger is overloaded: {limit}"
@@ -353,11 +354,11 @@ def _service_clauses(scene: Scene, level: Detail) -> Iterator[str]:
 
 
 def _backlog_clause(scene: Scene, level: Detail) -> str:
-    """Says whether an overload goes on or its backlog is clearing, with the rates that show it."""
+    """Says whether an overload goes on or its backlog is shrinking, with the rates that show it."""
     offered, served, backlog, _ = scene.load
     rates = f"{short_rate(offered)} offered, {short_rate(served)} served"
-    if scene.is_backlog_clearing:
-        state, figures = "an overload's backlog is clearing", f"{rates}, {backlog:,} waiting"
+    if scene.is_backlog_shrinking:
+        state, figures = "an overload's backlog is shrinking", f"{rates}, {backlog:,} waiting"
     else:
         state, figures = "the ledger is overloaded", f"{plural(backlog, 'request')} waiting"
         if offered > served:

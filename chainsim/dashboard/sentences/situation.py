@@ -16,6 +16,7 @@ from chainsim.dashboard.model.marks import LaneState
 from chainsim.dashboard.model.scene import Scene, most_common_view
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
 from chainsim.dashboard.sentences.view_causes import view_change_cause
+from chainsim.report.wording.names import own_system
 from chainsim.results.history.service.censors import KeptOut
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.names import NODES_NAMED, fit_names
@@ -23,6 +24,7 @@ from chainsim.support.text.prose import join_with_and, spell_count
 from chainsim.support.text.quantities import plural, seconds
 from consensus.types import NodeId
 from scenarios.derived_facts import LONG_RUN_US
+from scenarios.values.client_ids import party_of
 
 LIST_CELLS: Final = 30
 """The width to which a long list of validators is shortened."""
@@ -34,6 +36,12 @@ def names_of(scene: Scene, ids: Sequence[NodeId]) -> str:
     """Lists validators by name. A long list ends with the number of those that don't fit."""
     names = [scene.info.name(id_) for id_ in ids]
     return join_with_and(names) if len(names) <= NODES_NAMED else fit_names(names, LIST_CELLS)
+
+
+def node_name(scene: Scene, node: NodeId) -> str:
+    """The name of a validator, or of the client of a party that is also a validator."""
+    name = scene.info.name(party_of(node))
+    return name if party_of(node) == node else own_system(name)
 
 
 def short_time(scene: Scene, at_us: int) -> str:

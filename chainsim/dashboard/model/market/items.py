@@ -52,6 +52,13 @@ class Item(NamedTuple):
         return self.ended_us is None and any(row.outcome in FAILURES for row in self.rows)
 
     @property
+    def is_queued(self) -> bool:
+        """Whether the item is a payment that the ledger holds until its payer has the cash."""
+        if self.step is None or not self.step.succeeded or self.ended_us is not None:
+            return False
+        return bool(self.rows) and self.rows[0].kind == "payment"
+
+    @property
     def prepares_trade(self) -> bool:
         """Whether the item is an unrefused step towards a trade, which has an item of its own."""
         step = self.step

@@ -156,7 +156,7 @@ def describe_obstacle(market: Market, item: Item) -> str:
         return (
             f"refused ({attempt.code})" if attempt and attempt.code else "no attempt is under way"
         )
-    if step.succeeded and item.rows[0].kind == "payment":
+    if item.is_queued:
         return f"queued until {side_names(market, item, 0)} can pay"
     if step.succeeded:
         return "accepted, not yet settled"
