@@ -38,7 +38,7 @@ from chainsim.report.pages.cap_chart import plot_cap_use
 from chainsim.report.pages.contract_charts import plot_contract_figures
 from chainsim.report.pages.explorer import Explorer, explorer_of
 from chainsim.report.pages.money import money_table
-from chainsim.report.pages.trades import plot_trades
+from chainsim.report.pages.trade_charts import plot_trades
 from chainsim.report.replay.observed import Observed
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.outcome.alarms import holdings

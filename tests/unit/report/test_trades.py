@@ -12,6 +12,7 @@ from chainsim.dashboard.model.market import reader
 from chainsim.dashboard.panels.deals import receipt_lines
 from chainsim.report.pages import trades as pages
 from chainsim.report.pages.ledger import read_ledger_measures
+from chainsim.report.pages.trade_charts import plot_trades
 from chainsim.results.figures.money.running import LOOK_AHEAD
 from chainsim.results.figures.money.totals import summarise_settlements
 from scenarios.loader import load
@@ -53,7 +54,7 @@ def test_show_sums_up_the_trades_of_verbs_and_contracts_beside_the_official_pric
 
 
 def test_the_points_of_the_reports_chart_are_the_rows_of_its_list(run, shown):
-    [chart] = pages.plot_trades(shown, run.summary)
+    [chart] = plot_trades(shown, run.summary)
     points = chart.select_one({"name": "traded"}).data_source.data
     listed = [
         (run.chain.block(int(block.text)).time_us / SECOND_US, float(price))
