@@ -4,6 +4,8 @@ They are laid out as ``chainsim show`` does it. All are cut to the same number o
 fit the box, so a frame never reads the rest of a long table.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Final

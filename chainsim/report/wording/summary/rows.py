@@ -164,8 +164,6 @@ def figures(
     yield from _contract_rows(summary)
     for clause in shortfall_clauses(summary.shortfalls, summary.clock, "shortfall" in reported):
         yield Row("shortfall", with_branch_prefix(summary, clause), Topic.WARNING, "warning")
-    if "changed" not in reported:
-        yield Row("net", _gains_text(summary), Topic.LOSS, "warning")
     yield from _loss_rows(summary)
     for limit in (summary.highlights or Highlights()).above_limits or ():
         yield Row("limit", with_branch_prefix(summary, excess(limit)), Topic.LOSS, "warning")
@@ -186,6 +184,8 @@ def figures(
     yield from validator_rows.censorship_rows(summary)
     yield from validator_rows.divergence_rows(summary)
     yield from (Row("cause", text, Topic.CAUSE) for text in causes)
+    if "changed" not in reported:
+        yield Row("net", _gains_text(summary), Topic.LOSS, "warning")
     yield from _lost_service_rows(summary)
     yield Row("validators", GAP.join(_abnormal_state_phrases(summary, summary.nodes)))
     if summary.unserved and "unserved" not in reported:
