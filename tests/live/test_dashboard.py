@@ -42,7 +42,7 @@ def summary(folder: Path) -> dict[str, object]:
 
 @pytest.mark.slow
 def test_the_dashboard_shows_the_panels_that_fit_each_terminal_size(tmp_path: Path) -> None:
-    always = ("OVER", "result: ", "HEALTHY", "1 SPARE", "SAFE", "ENDED", "All 4 validators take")
+    always = ("OVER", "result: ", "HEALTHY", "1 SPARE", "SAFE", "ENDED", "Recovered from an")
     consensus = (*always, "NOW", "RESULT", "─ Block ", "─ Events")
     with start(tmp_path, "--speed", "max", size=(120, 40)) as person:
         person.sees(*always, "service stopped", "v0 down", "├ blocks", unless=("─ Block ",))

@@ -95,13 +95,13 @@ def cause(scene: Scene, width: int) -> Row:
         if any(money_problems(scene)):
             hue = "fail" if _money_tile(scene).hue == "fail" else "warn"
         elif result and result.tone == "bad":
-            hue, wordings = "fail", result_reasons(result)
+            hue, wordings = "fail", result_reasons(scene, result)
         elif failed_sums(scene):
             hue = "warn"
         elif result:
-            warning = next(result_reasons(result))
+            warning = next(result_reasons(scene, result))
             with_recovery = (f"{warning} {recovery}" for recovery in recovery_sentences(scene))
-            hue, wordings = "warn", chain(with_recovery, result_reasons(result))
+            hue, wordings = "warn", chain(with_recovery, result_reasons(scene, result))
     style = f"{hue}.bold" if hue in ("warn", "fail") else ""
     return row("  ", span(fitting(wordings, width - 2), style))
 

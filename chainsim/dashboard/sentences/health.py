@@ -117,12 +117,15 @@ def _absent_client_clauses(scene: Scene, waiters: list[Waiter]) -> Iterator[str]
         yield clause + more
 
 
-def result_reasons(result: Statement) -> Iterator[str]:
+def result_reasons(scene: Scene, result: Statement) -> Iterator[str]:
     """Yields ever shorter wordings of the reasons why a finished run fails or warns."""
     lead, reasons = "Failure" if result.tone == "bad" else "Warning", result.reasons
     yield f"{lead}: {'; '.join(reasons)}."
     for count in reversed(range(1, len(reasons))):
         yield f"{lead}: {'; '.join(reasons[:count])}; {len(reasons) - count} more."
+    if scene.tab == "consensus":  # Its notes give the reasons in full.
+        yield f"{lead}: see the result below."
+        return
     for width in range(len(reasons[0]), 0, -1):
         yield f"{lead}: {shorten(reasons[0], width, placeholder='…')} (see history)."
 
