@@ -215,6 +215,14 @@ def minting_receipts(database: Database) -> Iterator[tuple[int, list[tuple[str, 
         yield height, [(asset, change) for asset, change in msgspec.json.decode(minted)], data
 
 
+def deadlines_of_unpaid_debts(database: Database) -> list[tuple[str | None, int | None]]:
+    """The due date and due time of each contract's debt that the run's obligations call unpaid."""
+    if not database.columns("obligations"):
+        return []
+    unpaid = "FROM obligations WHERE kind = 'debt' AND outcome = 'unpaid'"
+    return list(database.select(f"SELECT due_date, due_us {unpaid}"))
+
+
 def _select_receipts(database: Database, condition: str, *values: object) -> list[ReceiptRow]:
     rows = database.select(
         "SELECT r.height, r.position, b.time_us, r.sender, r.number, r.type, r.code, r.detail, "

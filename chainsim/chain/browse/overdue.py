@@ -11,6 +11,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.chain import lookup
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.statement_values import ContractDebt
 
@@ -32,11 +33,10 @@ class PassedDeadlines:
     @classmethod
     def of_stored(cls, source: Source) -> PassedDeadlines:
         """The deadlines that have passed at the end of an open chain."""
-        missed: list[Deadline] = []
-        if source.database.columns("obligations"):
-            unpaid = "FROM obligations WHERE kind = 'debt' AND outcome = 'unpaid'"
-            for day, due_us in source.database.select(f"SELECT due_date, due_us {unpaid}"):
-                missed.append(datetime.date.fromisoformat(day) if day else due_us)
+        missed: list[Deadline] = [
+            datetime.date.fromisoformat(day) if day else due_us
+            for day, due_us in lookup.deadlines_of_unpaid_debts(source.database)
+        ]
         return cls(source.end_us, source.date(source.end_us), missed)
 
     def judged(self, debt: ContractDebt) -> ContractDebt:

@@ -68,7 +68,7 @@ class RunningTable:
         self._verbs: Final = [n for n, step in enumerate(steps) if step.plan and step.plan.verb]
         """The positions of the steps that belong to a *verb*, an action of several steps."""
         self._admitted = 0
-        """How many of ``_deals`` have been taken into the table."""
+        """The number of ``_deals`` that have been taken into the table."""
         self._current: Final = set(range(len(steps))).difference(*self._deals)
         """The positions in the plan of the steps that a read must look at."""
         self._ended: list[Movement] = []
