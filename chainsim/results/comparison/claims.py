@@ -4,13 +4,14 @@ A party that has merely failed to pay has gained nothing. So coupons, contracts'
 payments that are unpaid count in full, for the creditor and against the debtor.
 """
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Final
 
 from chainsim.results.tables.settlements.movement import Leg, Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.money.obligations import FAILURES
+from nodes.ledger.values.records import Party
 
 type Claims = Counter[tuple[str, str]]
 """(party, asset) -> what the party is owed, less what it owes."""
@@ -53,44 +54,54 @@ def missed_payments(joined: SettlementTable) -> Claims:
     return claims
 
 
-def contracts_with_unknown_claims(table: SettlementTable, baseline: SettlementTable) -> list[str]:
+def contracts_with_unknown_claims(
+    table: SettlementTable, baseline: SettlementTable, parties: Iterable[Party]
+) -> list[str]:
     """Return the contracts in which a debt that is open in only one run can't be valued.
 
-    That is so if the debtor has handed over another asset through the contract, and no debt says
-    that it comes back. Only the contract's code knows whether that was a price, or collateral as in
-    a repo. Collateral that is reserved in its owner's account leaves no such doubt.
+    That is so if the contract has moved another asset from the debtor to that debt's creditor or to
+    itself, and no debt says that it comes back. Only the contract's code knows whether that was a
+    price, or collateral as in a repo. Collateral that is reserved in its owner's account leaves no
+    such doubt.
     """
+    # A contract takes an asset by burning it, which has no target, or by paying its own party.
+    takers = defaultdict[str, set[str]](lambda: {""})
+    for party in parties:
+        if party.contract:
+            takers[party.contract].add(party.id)
     contracts = set()
     for run, other in ((table, baseline), (baseline, table)):
         given = _assets_given(run)
-        for contract, debtor, asset in _owed(run) - _owed(other):
-            if given.get((contract, debtor), set()) - {asset}:
+        for contract, debtor, creditor, owed_asset in _owed(run) - _owed(other):
+            net = Counter[str]()
+            for taker in takers[contract] | {creditor}:
+                net.update(given[contract, debtor, taker])
+            if set(+net) - {owed_asset}:
                 contracts.add(contract)
     return sorted(contracts)
 
 
-def _owed(table: SettlementTable) -> Counter[tuple[str, str, str]]:
-    """The sum of the open debts, by (contract, debtor, asset)."""
-    owed = Counter[tuple[str, str, str]]()
+def _owed(table: SettlementTable) -> Counter[tuple[str, str, str, str]]:
+    """The sum of the open debts, by (contract, debtor, creditor, asset)."""
+    owed = Counter[tuple[str, str, str, str]]()
     for row in filter(_is_open_debt, table.rows):
-        for leg in _legs([row]):
-            owed[row.reference, table.owner(leg.source), leg.asset] += leg.amount
+        for source, target, asset, amount in _legs([row]):
+            owed[row.reference, table.owner(source), table.owner(target), asset] += amount
     return owed
 
 
-def _assets_given(table: SettlementTable) -> dict[tuple[str, str], set[str]]:
-    """(contract, party) -> the assets of which the party has paid more through the contract than
-    it has received or is owed."""
-    rows: dict[str, list[Movement]] = {}
+def _assets_given(table: SettlementTable) -> defaultdict[tuple[str, str, str], Counter[str]]:
+    """(contract, giver, taker) -> asset -> what the giver has paid the taker through the contract,
+    less what the taker has paid or owes it. The party "" stands for minting and burning."""
+    given = defaultdict[tuple[str, str, str], Counter[str]](Counter)
     for row in table.rows:
         if row.is_of_contract and row.settled_us is not None:
-            rows.setdefault(row.reference, []).append(row)
-    given: dict[tuple[str, str], set[str]] = {}
-    debts = _net(table, _legs(filter(_is_open_debt, table.rows)))
-    for contract, settled in rows.items():
-        for (party, asset), net in _net(table, _legs(settled)).items():
-            if net + max(debts[party, asset], 0) < 0:
-                given.setdefault((contract, party), set()).add(asset)
+            for source, target, asset, amount in _legs([row]):
+                giver, taker = source and table.owner(source), target and table.owner(target)
+                given[row.reference, giver, taker][asset] += amount
+                given[row.reference, taker, giver][asset] -= amount
+    for (contract, debtor, creditor, asset), amount in _owed(table).items():
+        given[contract, creditor, debtor][asset] -= amount
     return given
 
 

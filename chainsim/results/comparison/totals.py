@@ -60,7 +60,8 @@ def compare(
     ]
     costs = _costs(balances, join)
     receipts = tuple(_receipt(pair, cause) for pair, cause in differences[:MAX_ROWS])
-    unvalued = claims.contracts_with_unknown_claims(*join.runs)
+    parties = context.genesis.parties if context.genesis else ()
+    unvalued = claims.contracts_with_unknown_claims(*join.runs, parties)
     unpaid = _unpaid(join, with_debts=not unvalued)
     owned = [*costs, *unpaid]
     net_gains = gains([*owned, *issuers_debts(owned, prices, table.owner)], prices)

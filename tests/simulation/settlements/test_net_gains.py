@@ -11,6 +11,7 @@ from chainsim.report.wording.settlements.changes import gains_phrase
 from chainsim.report.wording.summary.money_tables import change_tables, gains_table
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.values.changes import Changes, Gain
+from tests.simulation.settlements.loans import called, market
 
 pytestmark = pytest.mark.slow
 
@@ -86,6 +87,19 @@ def test_the_summary_says_why_an_open_repo_leaves_the_gains_unknown():
     )
     assert reason in [row.text for row in overview_of(summary).figures]
     assert gains_table(summary, Names(summary), 5).rows == [(reason,)]
+
+
+@pytest.mark.parametrize(("taker", "unvalued"), [("fir", UNSET), ("elm", ("loans",))])
+def test_only_an_asset_that_the_creditor_got_leaves_an_open_debt_unvalued(taker, unvalued):
+    scenario = market(
+        called(1, "ash", f"loans.promise(name='a', to='{taker}', amount='100 USD BOND', by='1h')"),
+        called(2, "ash", "loans.repay(name='a', amount='100 USD BOND')"),
+        called(3, "ash", "loans.promise(name='b', to='elm', amount='50 USD', by='1h')"),
+        called(6, "ash", "loans.repay(name='b', amount='50 USD')"),
+        faults=["crash node=ash at=5s"],
+        expect={"beside": "undisturbed"},
+    )
+    assert chainsim.run(scenario).summary.changes.unvalued_contracts == unvalued
 
 
 def test_an_open_debt_counts_in_full_and_one_that_never_arose_does_not(tmp_path, monkeypatch):
