@@ -121,7 +121,8 @@ class DealBook:
     def _remember_receipt(self, receipt: ReceiptRow, reference: str) -> None:
         """Remembers what later deals need from a receipt: the date, a series or a reference."""
         self.subjects.learn(receipt.body)
-        self._prices.learn((receipt.height, receipt.position), receipt.body)
+        place = receipt.height, receipt.position
+        self._prices.learn(place, receipt.type, receipt.data, receipt.body)
         key, kind = deal_of(receipt), step_of(receipt.type).kind
         match body := receipt.body:
             case tx.DayOpen():

@@ -2,11 +2,13 @@
 
 The cash of a deal in debt includes the interest that has accrued since the last coupon. Prices are
 quoted *clean*, without that interest. A receipt has only the cash, so the interest is computed
-again, for the business day on which the deal settled.
+again. A trade's cash is fixed by its proposal, so the day that counts is its settlement date, or
+else the business day of the proposal. For other deals it is the day on which they settled.
 """
 
 import datetime
 from bisect import bisect_right
+from collections.abc import Mapping
 from decimal import Decimal
 from fractions import Fraction
 from typing import Final, NamedTuple
@@ -19,14 +21,18 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.quotes import accrued_on
+from nodes.ledger.outcomes.deals import deal_of, types_of
 from nodes.ledger.outcomes.settled_deals import SettledDeal
 from nodes.ledger.store import kinds
 from nodes.ledger.store.state import closed_days
 from nodes.ledger.succession import first_state
 from nodes.ledger.values.records import Series
 
-CALENDAR_TYPES: Final = ("DAY_OPEN", "HOLIDAYS_ADD")
-"""The types of the transactions that ``DealPrices`` learns from."""
+_SETTLING_TYPES: Final = types_of("trade", effect="settles")
+DATING_TYPES: Final = frozenset(
+    ("DAY_OPEN", "HOLIDAYS_ADD", *types_of("trade", effect="opens"), *_SETTLING_TYPES)
+)
+"""The types of the receipts that ``DealPrices`` learns from."""
 _PURCHASES: Final = ("trade", "allotment", "buy-back")
 _DECIMALS: Final = 4
 """The ledger takes prices with this many decimals."""
@@ -44,7 +50,7 @@ class _Calendar(NamedTuple):
 
 
 class DealPrices:
-    """Prices the deals of one chain, whose business days and holidays it follows."""
+    """Prices the deals of one chain, whose business days, holidays and proposals it follows."""
 
     def __init__(self, genesis: Genesis) -> None:
         day, closed = genesis.first_business_day, genesis.closed
@@ -54,22 +60,36 @@ class DealPrices:
                 day = opened.date
             closed = closed_days(genesis, values.get(kinds.HOLIDAYS))
         self._calendars: Final = [_Calendar((0, 0), day, closed)]
+        self._proposed: Final[dict[str, _Calendar]] = {}
+        """By id, for each trade that has not settled: the day for which its cash was agreed."""
+        self._agreed: Final[dict[Place, _Calendar]] = {}
+        """The same for settled trades, by the receipt that settled them."""
 
     @classmethod
     def of_stored(cls, database: Database, genesis: Genesis) -> DealPrices:
         """The prices of a stored chain."""
         prices = cls(genesis)
-        for receipt in lookup.accepted(database, CALENDAR_TYPES):
-            prices.learn((receipt.height, receipt.position), receipt.body)
+        for receipt in lookup.accepted(database, DATING_TYPES):
+            place = receipt.height, receipt.position
+            prices.learn(place, receipt.type, receipt.data, receipt.body)
         return prices
 
-    def learn(self, place: Place, body: tx.Body | None) -> None:
-        """Takes note of the next accepted transaction."""
+    def learn(
+        self, place: Place, type_name: str, data: Mapping[str, str], body: tx.Body | None
+    ) -> None:
+        """Takes note of the next accepted receipt."""
         _, day, closed = self._calendars[-1]
         if isinstance(body, tx.DayOpen):
             self._calendars.append(_Calendar(place, body.date, closed))
         elif isinstance(body, tx.HolidaysAdd):
             self._calendars.append(_Calendar(place, day, closed.union(body.dates)))
+        elif isinstance(body, tx.DvpPropose):
+            self._proposed[body.id] = _Calendar(place, body.settlement_date or day, closed)
+        elif type_name in _SETTLING_TYPES:
+            _, id_ = deal_of(type_name, data, body)
+            # The proposal may be in a missing block, or on an earlier chain.
+            if agreed := self._proposed.pop(id_, None):
+                self._agreed[place] = agreed
 
     def price(
         self, deal: SettledDeal, place: Place, series: Series | None, units: Units
@@ -78,7 +98,7 @@ class DealPrices:
         the latest terms of the deal's asset, with the rates that were set since its definition."""
         if series and deal.kind in _PURCHASES and deal.currency == series.currency:
             later = bisect_right(self._calendars, place, key=lambda calendar: calendar.since)
-            _, day, closed = self._calendars[later - 1]
+            _, day, closed = self._agreed.get(place, self._calendars[later - 1])
             accrued = Fraction(accrued_on(series, closed, day), 10**_DECIMALS)
             if accrued and deal.quantity and deal.cash:
                 return _clean_price(deal.cash, deal.quantity, accrued)

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from chainsim.chain import lookup
-from chainsim.chain.browse.deal_prices import CALENDAR_TYPES, DealPrices
+from chainsim.chain.browse.deal_prices import DATING_TYPES, DealPrices
 from chainsim.chain.browse.statement_values import Amount
 from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
@@ -28,7 +28,7 @@ from nodes.ledger.outcomes.settled_deals import SettledDeal, settled_deals
 from nodes.ledger.store import kinds
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.contract_records import data_by_name
-from nodes.ledger.values.receipts import Posting
+from nodes.ledger.values.receipts import Posting, Receipt
 
 TRADING_TYPES: Final = frozenset((*types_of("trade", effect="settles"), *types_of("call")))
 """The types of the receipts that can settle a trade."""
@@ -127,13 +127,20 @@ class TradeLog:
         """Adds the trades in the next blocks of a running chain."""
         for block in blocks:
             for receipt in all_receipts(block):
-                if receipt.type in CALENDAR_TYPES and receipt.code == OK:
-                    body = tx.decode_body(block.batch.requests[receipt.index].operation)
-                    self.deal_prices.learn((receipt.height, receipt.index), body)
-                elif receipt.type in TRADING_TYPES and receipt.code == OK:
+                if receipt.type in DATING_TYPES and receipt.code == OK:
+                    self._learn(receipt, block)
+                if receipt.type in TRADING_TYPES and receipt.code == OK:
                     place = _Place(receipt.height, receipt.index, block.header.time_us)
                     data = data_by_name(receipt.data)
                     self.add_receipt(place, receipt.type, data, receipt.postings, state)
+
+    def _learn(self, receipt: Receipt, block: Block) -> None:
+        # The receipts of the ledger's own actions come after those of the requests.
+        requests, body = block.batch.requests, None
+        if receipt.index < len(requests):
+            body = tx.decode_body(requests[receipt.index].operation)
+        place = receipt.height, receipt.index
+        self.deal_prices.learn(place, receipt.type, data_by_name(receipt.data), body)
 
     def add_receipt(
         self,

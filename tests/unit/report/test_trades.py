@@ -128,6 +128,30 @@ def test_traded_prices_are_those_agreed_whatever_interest_has_accrued(tmp_path):
     assert line.wordings[-1].endswith(" at 97.50")
 
 
+def test_a_trade_that_settles_late_keeps_its_agreed_price(tmp_path):
+    sale = {"sell": "7000 USD BOND", "from": "elm", "to": "ash", "at": "3s"}
+    scenario = market(
+        sale | {"price": 101, "sell": "1000 USD BOND"},
+        sale | {"price": 99, "queue": True},
+        sale | {"price": 98, "sell": "1000 USD BOND", "settle_at": "T+1"},
+        calendar={"start": date(2027, 4, 6), "day": "5s"},
+        faults=["crash node=ash at=2s for=9s"],
+        duration="19s",
+    )
+    scenario["genesis"]["series"][0] |= {"issue_date": date(2027, 3, 1)}
+    run = chainsim.run(scenario, out=tmp_path)
+    [traded] = run.chain.holders("BOND").traded
+    assert sorted(traded.samples) == [98, 99, 101]
+
+    [bonds] = (each for each in run.chain.account("ash").statements if each.asset == "BOND")
+    assert tuple(line.clean_price for line in bonds.deals) == traded.samples
+    assert all(line.date > date(2027, 4, 7) for line in bonds.deals)
+
+    app = in_view(paused(run.scenario, 0), "market")
+    finish(app.run)
+    assert app.scene().register.trades.prices("BOND") == (traded,)
+
+
 def test_the_dashboard_shows_an_attackers_trades():
     app = in_view(paused(load("front-running", FAST), 6 * SECOND_US), "market")
     text = screen(app, 200, 60)
