@@ -34,7 +34,7 @@ type TimeText = Callable[[int], str]
 
 
 class ContractContents(NamedTuple):
-    """The tables of one contract that have rows, and its open holds and debts."""
+    """The tables of one contract that have rows, its open holds, and its unpaid debts."""
 
     tables: Mapping[str, Sequence[ContractRow]]
     holds: Sequence[ContractHold]
@@ -159,6 +159,7 @@ def _debts_section(
     for debt in shown:
         due = str(debt.due_date) if debt.due_us is None else time_text(debt.due_us)
         amount = units.text(debt.amount.minor, debt.amount.asset)
-        rows.append((str(debt.number), debt.debtor, debt.creditor, amount, due, debt.outcome))
+        state = debt.outcome.replace("-", " ")
+        rows.append((str(debt.number), debt.debtor, debt.creditor, amount, due, state))
     columns = (">debt", "debtor", "creditor", ">amount", "due", "state")
     return Section("Debts", rows, columns, omitted)

@@ -18,8 +18,8 @@ from chainsim.chain.browse.contract_contents import (
     content_sections,
 )
 from chainsim.chain.browse.layout import Screen, Section
-from chainsim.chain.browse.overdue import PassedDeadlines
 from chainsim.chain.browse.source import Source
+from chainsim.chain.browse.statement_debts import debts_by_contract
 from chainsim.chain.browse.wording import cut, facts
 from chainsim.chain.state import LedgerState
 from chainsim.support.text.subjects import Subjects
@@ -46,7 +46,7 @@ def read_contract(deployed: DeployedContract, source: Source) -> values.Contract
         return contract
     contents = stored_contents(source.state, source.subjects).of(deployed.id)
     tables = {name: list(rows) for name, rows in contents.tables.items()}
-    debts = tuple(map(PassedDeadlines.of_stored(source).judged, contents.debts))
+    debts = tuple(debts_by_contract(source)[deployed.id])
     return replace(contract, tables=tables, holds=tuple(contents.holds), debts=debts)
 
 

@@ -59,10 +59,10 @@ def _contract_tables(source: Source) -> Iterator[DerivedTable]:
     # A run without contracts must not pay for these imports.
     from chainsim.chain.browse.contract_rows import flat_table
     from chainsim.chain.browse.contracts import stored_contents
-    from chainsim.chain.browse.overdue import PassedDeadlines
+    from chainsim.chain.browse.statement_debts import debts_by_contract
 
     index = stored_contents(source.state, source.subjects)
-    deadlines = PassedDeadlines.of_stored(source)
+    unpaid = debts_by_contract(source)
     holds: list[Row] = []
     debts: list[Row] = []
     taken: set[str] = set()
@@ -75,7 +75,7 @@ def _contract_tables(source: Source) -> Iterator[DerivedTable]:
             yield DerivedTable(table_name, *flat_table(rows), unit)
         for hold in contents.holds:
             holds.append((id_, hold.number, hold.account, hold.amount.asset, hold.amount.minor))
-        for debt in map(deadlines.judged, contents.debts):
+        for debt in unpaid[id_]:
             terms = debt.amount.asset, debt.amount.minor, debt.due_us, debt.due_date
             debts.append((id_, debt.number, debt.debtor, debt.creditor, *terms, debt.outcome))
     yield DerivedTable("contract_holds", HOLD_COLUMNS, holds)

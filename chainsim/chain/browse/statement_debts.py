@@ -1,4 +1,4 @@
-"""Reads the debts that contracts have stated, for the statements of their debtors and creditors.
+"""Reads the debts that contracts have stated, for their pages and exports, and for statements.
 
 The ledger's state has the open debts. A debt that was written off or forgiven changes no balance,
 and leaves only a note in a receipt. A paid debt is one of a statement's deals.
@@ -23,16 +23,28 @@ _OUTCOMES: Final[dict[str, DebtOutcome]] = {"defaulted": "written-off", "cancell
 
 
 def debts_by_account(source: Source) -> dict[str, list[StatementDebt]]:
-    """The unpaid debts of which each account is the debtor or the creditor. Those that were written
-    off come first, so that a table which is cut still shows them, then the overdue ones."""
-    debts = [*_open_debts(source), *_ended_debts(source)]
-    ranks = {"written-off": 0, "overdue": 1, "open": 2, "forgiven": 3}
-    debts.sort(key=lambda pair: (ranks[pair[1].outcome], pair[1].number))
+    """The unpaid debts of which each account is the debtor or the creditor."""
     by_account = defaultdict(list)
-    for owed, debt in debts:
+    for owed, debt in _unpaid_debts(source):
         for account in {owed.debtor, owed.creditor}:
             by_account[account].append(debt)
     return by_account
+
+
+def debts_by_contract(source: Source) -> defaultdict[str, list[StatementDebt]]:
+    """The unpaid debts that each contract has stated."""
+    by_contract = defaultdict(list)
+    for _, debt in _unpaid_debts(source):
+        by_contract[debt.contract].append(debt)
+    return by_contract
+
+
+def _unpaid_debts(source: Source) -> list[tuple[Owed, StatementDebt]]:
+    """Debts that were written off come first, so that a table which is cut still shows them, then
+    the overdue ones."""
+    debts = [*_open_debts(source), *_ended_debts(source)]
+    ranks = {"written-off": 0, "overdue": 1, "open": 2, "forgiven": 3}
+    return sorted(debts, key=lambda pair: (ranks[pair[1].outcome], pair[1].number))
 
 
 def _open_debts(source: Source) -> Iterator[tuple[Owed, StatementDebt]]:

@@ -17,7 +17,7 @@ from typing import Any, Final, Literal
 import msgspec
 
 from chainsim.chain.browse.layout import Screen, notebook_html, text_lines
-from chainsim.chain.browse.statement_values import Amount, ContractDebt, Statement
+from chainsim.chain.browse.statement_values import Amount, Statement, StatementDebt
 from chainsim.chain.browse.token_values import TokenValue
 from chainsim.chain.browse.trades import TradedPrices
 from chainsim.results.values.reserves import Backing
@@ -375,8 +375,8 @@ class Contract(Shown, frozen=True, kw_only=True):
     """The rows of each table that has any, in the order of their keys."""
     holds: tuple[ContractHold, ...] | None
     """The amounts that it has reserved."""
-    debts: tuple[ContractDebt, ...] | None
-    """Its open debts."""
+    debts: tuple[StatementDebt, ...] | None
+    """Its unpaid debts, also those written off or forgiven."""
     calls: tuple[MethodCalls, ...]
     """For each method that was called, how many calls the ledger ``accepted``, and how many it
     ``refused`` with each code."""

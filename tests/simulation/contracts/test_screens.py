@@ -6,8 +6,10 @@ import pstats
 import zipfile
 
 import pytest
+from msgspec.structs import asdict
 
 import chainsim
+from chainsim.chain.browse.statement_values import StatementDebt
 from chainsim.cli.study_run.export import command
 from chainsim.support.exit_codes import Refused
 from nodes.ledger.execution import Ledger
@@ -82,7 +84,8 @@ def test_the_dashboard_and_the_exports_have_the_values_of_show(open_loan, tmp_pa
     finish(app.run)
     assert "9.10m USD debt, bank-a to bank-b" in box(screen(app, 80, 24), "due")[0]
     live = app.scene().register.contents.of("repo")
-    assert (list(live.holds), list(live.debts)) == ([hold], [debt])
+    assert list(live.holds) == [hold]
+    assert [StatementDebt(**asdict(each), contract="repo") for each in live.debts] == [debt]
     assert {name: list(rows) for name, rows in live.tables.items()} == contract.tables
 
     export(open_loan.folder, "csv", tmp_path)
@@ -103,6 +106,17 @@ def test_a_statement_has_a_written_off_debt_but_not_a_paid_one(shipped_run):
     [debt] = (debt for statement in account.statements for debt in statement.debts)
     assert (debt.outcome, debt.debtor, debt.amount.major) == ("written-off", "bank-a", 9_501_000)
     assert "9,501,000.00 USD  written off  bank-a owed it to bank-b" in repr(account)
+
+
+def test_a_contracts_page_and_export_have_its_written_off_debt(shipped_run, tmp_path):
+    folder = shipped_run("repo-default").run_dir
+    contract = chainsim.open_run(folder).chain.contract("repo")
+    [debt] = contract.debts
+    assert (debt.outcome, debt.amount.major) == ("written-off", 9_501_000)
+    assert "written off" in repr(contract)
+    export(folder, "csv", tmp_path)
+    [row] = read(tmp_path / "contract_debts.csv")
+    assert (row["outcome"], int(row["amount"])) == (debt.outcome, debt.amount.minor)
 
 
 def test_exports_are_whole_keep_text_as_text_and_replace_no_edited_table(tmp_path):
