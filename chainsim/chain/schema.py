@@ -200,7 +200,7 @@ _SETTLEMENTS: Final = """
 - ``delay_us``: The time from the start of its wait until it settled.
 - ``waited_us``: ``delay_us`` or, if it has not settled, the time until the scenario's end. It is
   empty if the row was not to settle by then.
-- ``planned_at``, ``due_at``, ``settled_at``: The local times. A due day after the run is a date.
+- ``planned_at``, ``due_at``, ``settled_at``: The local times.
 - ``source``: The place in the scenario that plans a payment, trade, bid or ``issue``.
 - ``effect``, ``cause``: What the faults did to the settlement, and the root cause. Without
   ``expect.beside``, a row has a cause only if a move overtook it, or an absence stopped its verb.

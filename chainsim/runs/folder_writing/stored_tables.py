@@ -108,16 +108,13 @@ def settlement_rows(table: SettlementTable, stamp: Stamp) -> Iterator[Row]:
         head = batch.kind, batch.series, batch.reference
         step = batch.plan.origin and batch.plan.origin.plan
         times = batch.plan.at_us, batch.due.at_us, batch.settled_us
-        planned_at, due_at, settled_at = map(stamp, times)
-        if due_at is None and batch.due.date:  # The run's clock doesn't reach that day.
-            due_at = batch.due.date.isoformat()
         result = (
             batch.outcome,
             batch.reason,
             *times,
             batch.lateness.us,
             batch.delay_us,
-            *(planned_at, due_at, settled_at),
+            *map(stamp, times),
         )
         source = step.path.rstrip(".") if step else batch.plan.source
         for account, amount in batch.amounts.items():

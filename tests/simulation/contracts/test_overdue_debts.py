@@ -46,10 +46,10 @@ def test_the_screens_mark_the_debts_whose_deadlines_have_passed(run):
     assert any("300.00 USD  2027-03-10" in line and " open" in line for line in lines)
 
 
-def test_the_open_rest_of_a_debt_has_its_due_day_and_no_planned_payment(run, tmp_path):
+def test_the_open_rest_of_a_debt_has_no_planned_payment(run, tmp_path):
     command.main([str(run.folder), "--format", "csv", "-o", str(tmp_path)], standalone_mode=False)
     with (tmp_path / "settlements.csv").open(encoding="utf-8-sig") as file:
         rows = {row["amount"]: row for row in csv.DictReader(file)}
     assert [rows[amount]["outcome"] for amount in ("10000", "70000")] == ["unpaid", "unpaid"]
     rest = rows["30000"]
-    assert (rest["outcome"], rest["due_at"], rest["planned_at"]) == ("open", "2027-03-10", "")
+    assert (rest["outcome"], rest["planned_at"]) == ("open", "")

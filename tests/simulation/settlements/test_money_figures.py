@@ -110,7 +110,7 @@ def test_a_bound_applies_to_the_currency_that_it_names_and_says_what_it_leaves_o
         ([bound("value_unsettled", 0)], "expected an amount"),
         ([bound("value_unsettled", "0.00 KES")], 'currency "KES"'),
         ([bound("value_unsettled", "0.00 USD"), RATE], "give the bound in EUR"),
-        ([bound("value_unsettled", "0.00 USD"), "workload[0].per_usd={EUR=0.123456}"], "per_usd"),
+        ([bound("value_unsettled", "0.00 USD"), "workload[0].per_usd={EUR=0.000001}"], "per_usd"),
     ],
 )
 def test_a_bound_that_could_not_be_judged_is_refused(settings, message):
