@@ -260,7 +260,7 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
     ``winner``, ``loser`` and ``cause``, where two purchases changed places, and in each run
     ``max_abroad`` or ``max_investors`` stopped the second."""
     gains: tuple[Gain, ...] | msgspec.UnsetType = msgspec.UNSET
-    """Who gained and who lost how much; set if ``is_arranged``, or if balances differ and there are
+    """Each party's net gain or loss; set if ``is_arranged``, or if balances differ and there are
     no ``unvalued_contracts``. Each row has ``party``, ``asset`` and ``amount``, from the largest
     gain to the largest loss, which is negative. All holdings count, also reserved ones, at this
     run's last current prices with accrued interest. A series counts against its issuer. Several
