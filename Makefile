@@ -23,7 +23,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 help:
 	@echo 'Every day:'
-	@echo '  make run             the flagship scenario: a real auction settled by PBFT, with faults'
+	@echo '  make run             simulate "programme", in which a state sells five tokens'
 	@echo '  make test            the test suite, without the slow tests'
 	@echo '  make test-slow       only the slow tests'
 	@echo '  make lint            check formatting, lint rules, types and import layers'
@@ -32,7 +32,7 @@ help:
 	@echo ''
 	@echo 'Try the simulator:'
 	@echo '  make stress          the stress test of a week of business; prints the path of its page'
-	@echo '  make live            the flagship scenario on the live dashboard'
+	@echo '  make live            the same scenario as make run, on the live dashboard'
 	@echo '  make report          the last run (or ARGS=RUN) as one HTML file with pictures'
 	@echo '  make explore         a thousand seeds each of explore-base and explore-money, all checks on'
 	@echo '  make etcd            build the adapter for etcd raft (needs Go and its sources) and explore it'
@@ -49,7 +49,7 @@ help:
 	@echo ''
 	@echo 'Test the installation:'
 	@echo '  make floors          run a scenario with the oldest dependencies that setup.cfg allows'
-	@echo '  make wheel           install a built wheel and run the flagship scenario in an empty folder'
+	@echo '  make wheel           install a built wheel and try its commands in an empty folder'
 	@echo '  make windows         test the simulator with a Python for Windows, under Wine'
 	@echo ''
 	@echo 'Generate and remove files:'
@@ -63,7 +63,7 @@ help:
 
 run:
 	@$(INSTALL) run
-	@$(PY) -m chainsim run sovereign-day $(ARGS)
+	@$(PY) -m chainsim run programme $(ARGS)
 
 stress:
 	@$(INSTALL) run
@@ -71,7 +71,7 @@ stress:
 
 live:
 	@$(INSTALL) run
-	@$(PY) -m chainsim run sovereign-day --live $(ARGS)
+	@$(PY) -m chainsim run programme --live $(ARGS)
 
 report:
 	@$(INSTALL) report

@@ -9,10 +9,10 @@ from tools.acceptance import unseen
 
 VALIDATION = "docs/reference/measurements.md"
 SENTENCES = """\
-- `chainsim explore` finds {found} planted bugs in three protocols that it is not tuned on
-  (version {bugs_version}, [method](docs/internals/testing.md#the-default-search)).
-- **Under light load,** chainsim predicts the median latencies of two real systems, etcd and
-  BFT-SMaRt, {latency} (version {testbed_version}, [method]({testbed})).
+- `explore` [finds {found} bugs](docs/internals/testing.md#the-default-search) planted in consensus
+  protocols that it wasn't tuned on, given {seconds} CPU seconds per bug (version {bugs_version}).
+- **Under light load,** chainsim [predicts the median latency]({testbed})
+  of two real systems, etcd and BFT-SMaRt, {latency} (version {testbed_version}).
 """
 
 
@@ -32,6 +32,7 @@ def section() -> str:
     [testbed_version] = re.findall(r"The predictions are those of version ([0-9.]+),", validation)
     return SENTENCES.format(
         found=f"{planted - missed} of {planted}",
+        seconds=len(unseen.FIRST_SEEDS) * unseen.LIMIT_S,
         bugs_version=saved_figures.version("unseen"),
         latency=_largest_error(validation, "etcd |", "BFT-SMaRt |"),
         testbed=f"{VALIDATION}#etcd-and-bft-smart-on-a-testbed",

@@ -139,11 +139,12 @@ def targets() -> set[str]:
     return set(re.findall(r"^([\w/-]+):", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE))
 
 
-def test_make_run_runs_the_scenario_whose_output_the_manual_shows() -> None:
-    command = "chainsim run sovereign-day"
-    recipe = (ROOT / "Makefile").read_text("utf-8").split("\nrun:", 1)[1].split("\n\n")[0]
-    assert f"-m {command} " in recipe
-    assert command in shell_lines(ROOT / "docs/guides/results.md")
+@pytest.mark.parametrize("target", ["run", "live"])
+def test_make_runs_the_first_scenario_of_the_readme(target: str) -> None:
+    runs = [line for line in shell_lines(ROOT / "README.md") if line.startswith("chainsim run ")]
+    scenario = runs[0].split()[2]
+    recipe = (ROOT / "Makefile").read_text("utf-8").split(f"\n{target}:", 1)[1].split("\n\n")[0]
+    assert f"-m chainsim run {scenario} " in recipe
 
 
 @every_page

@@ -14,8 +14,15 @@ from tests.live.person import Person
 
 pytestmark = pytest.mark.slow
 
-RUN_ELSEWHERE = ("make test", "python3 -m venv", "pip install")
-"""CI runs the first, and ``make wheel`` installs with pip."""
+RUN_ELSEWHERE = (
+    "make test",
+    "python3 -m venv",
+    "pip install",
+    "chainsim designs",
+    "chainsim explore",
+)
+"""CI runs the first, and ``make wheel`` installs with pip. ``test_pages.py`` runs the last two, and
+compares their output with the page."""
 README = (ROOT / "README.md").read_text("utf-8")
 
 
@@ -23,7 +30,7 @@ def run(command: str, session: Session) -> tuple[int, str]:
     """Runs a README command and returns its exit code and output."""
     words = shlex.split(command)
     if "--live" in words:
-        [crash] = re.findall(r"`(:\w[^`]+)`", README)
+        [crash] = re.findall(r'type "(:.+)"', README)
         with Person(session.folder, "-m", *words) as terminal:
             terminal.sees("╭ money")
             terminal.press(f"++{crash}\r")
@@ -47,18 +54,26 @@ def commands() -> list[str]:
 
 @pytest.mark.timeout(sized(600, 3600))
 def test_every_readme_command_ends_as_the_page_says(tmp_path: Path) -> None:
-    """Below full size, the tests of shipped scenarios stand in for ``make run``."""
     session = Session(tmp_path)
     save_files(README, tmp_path)
     for command in commands():
-        if command == "make run" and sized(True, False):
-            continue
         code, output = run(command, session)
         assert code == (130 if "--live" in command else 0), f"{command}\n{output}"
-        if command.startswith("chainsim run") and "--live" not in command:
+        if command.startswith(("chainsim run", "make run")) and "--live" not in command:
             assert "✓ everything holds" in output, f"{command}\n{output}"
-    code, output = run("chainsim show @last carol", session)
-    assert "carol/cash holds 0.10 USD" in output
+
+
+def test_the_readmes_contract_passes_its_scenario_and_its_fix_ends_the_bug(tmp_path: Path) -> None:
+    session = Session(tmp_path)
+    save_files(README, tmp_path)
+    code, output = run("chainsim run fee.toml", session)
+    assert code == 0, output
+
+    [fix] = re.findall(r"The fix is `(.+?)`", README)
+    contract = tmp_path / "fee.py"
+    contract.write_text(contract.read_text("utf-8").replace("fee = amount / 100", fix), "utf-8")
+    code, output = run("chainsim explore fee.toml --calls 500 --seeds 0", session)
+    assert code == 0, output
 
 
 def test_the_readmes_test_passes_and_fails_without_its_crash(pytester) -> None:
