@@ -16,11 +16,12 @@ from chainsim.simulation.devices.disk import Survival
 from chainsim.simulation.environment import Environment
 from chainsim.simulation.host_base import NodeSpec
 from chainsim.simulation.inbox import Inbox
+from chainsim.simulation.outcome_watch import OutcomeWatch
 from chainsim.simulation.processor import Processor, dead_handler, no_fast_path
 from chainsim.simulation.scheduler import NEVER_US
 from chainsim.simulation.user import Order, User
 from chainsim.trace.records import KeyReplaced, NodeChanged, Reached, Rebooted, Recovered, VotesLost
-from chainsim.trace.records.transient import MessageRefused, VariantHandled
+from chainsim.trace.records.transient import MessageHandled, MessageRefused, VariantHandled
 from consensus import effects as do
 from consensus.accountability.rejections import DAMAGED, Refusal, Rejection
 from consensus.causes import Cause
@@ -38,7 +39,7 @@ Handler = Callable[[Event], list[do.Effect]]
 class SimHost(Processor):
     """A machine of the simulated world. Its process may end and start again."""
 
-    __slots__ = ("_remaining_us", "boot_milestones", "factory", "kept", "user")
+    __slots__ = ("_outcomes", "_remaining_us", "boot_milestones", "factory", "kept", "user")
 
     REMOTE: ClassVar[bool] = False
     """Whether the node runs in another OS process, so that ``node`` is only a proxy."""
@@ -53,6 +54,8 @@ class SimHost(Processor):
         """The peak size of each buffer for early messages, over the node's earlier processes."""
         self._remaining_us = 0
         """Remaining CPU work when the process was paused."""
+        self._outcomes: OutcomeWatch | None = None
+        """Follows the outcomes of the running process's messages, if a subscriber wants them."""
         self.user: Final = User()
         """For a client: the user whose transactions it sends."""
         self.boot_milestones: list[do.Milestone] = []
@@ -126,6 +129,8 @@ class SimHost(Processor):
                 self.node.replica.core.on_refused = self._on_refused
             if self._world.recorder.inspects:
                 self.violations = getattr(self.node.replica, "violations", None)
+        if self._world.recorder.has_subscribers(MessageHandled):
+            self._watch_outcomes()
         self.work_watched = self._world.recorder.work
         self.set_handler(self._world.faults.handler(self), ())
         self.busy_until_us = now_us
@@ -142,6 +147,11 @@ class SimHost(Processor):
             self._resubmit(now_us)
         if self.inbox is not None:
             self.inbox.on_boot()
+
+    def _watch_outcomes(self) -> None:
+        assert self.inbox is None, "a run that follows its messages in order has no look-ahead"
+        scheduler = self._world.scheduler
+        self._outcomes = OutcomeWatch(self.id, self._world.recorder, lambda: scheduler.now_us)
 
     def _resubmit(self, now_us: int) -> None:
         """After a client's restart, report as refused the signed requests that its disk has lost,
@@ -178,7 +188,7 @@ class SimHost(Processor):
         if isinstance(self.node, Validator):
             self.node.stop(now_us if self.clock is None else self.clock.peek(now_us))
             self.node.discard()  # the garbage collector is off during a run
-        self.node = self.violations = None
+        self.node = self.violations = self._outcomes = None
         self.handler, self.count = dead_handler, no_fast_path
         self.busy_until_us = NEVER_US
         self.paused = False
@@ -231,7 +241,7 @@ class SimHost(Processor):
 
     def discard(self) -> None:
         """Break reference cycles, so that the host is freed without garbage collection."""
-        self.node = self.violations = None
+        self.node = self.violations = self._outcomes = None
         self.handler, self.count = dead_handler, no_fast_path
         self.promised.follow(None)
         self.outbox.discard()
@@ -243,12 +253,14 @@ class SimHost(Processor):
     def set_handler(self, handle: Handler, forget: Iterable[TimerKey]) -> None:
         """Replace the node's event handler, and cancel the timers whose keys are in ``forget``."""
         self.handler = self._recorded(self._transcribed(handle))
+        if self._outcomes is not None:
+            self.handler = self._outcomes.watched(self.handler, lambda: self.arrival_id)
         assert self.node is not None
         # ``count`` is a shortcut that tallies a vote without calling the handler. It must be off if
         # a fault has wrapped the handler, or if anything needs to observe each step.
         is_observed = self.work_watched and self._world.recorder.in_order
         use_handler = self._world.plain or is_observed or handle != self.node.handle
-        use_handler = use_handler or self.cores is not None
+        use_handler = use_handler or self.cores is not None or self._outcomes is not None
         self.count = no_fast_path if use_handler else getattr(self.node, "count", no_fast_path)
         for key in forget:
             self.timers.forget(key)

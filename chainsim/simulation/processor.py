@@ -61,9 +61,10 @@ class Processor(HostBase):
 
     # fmt: off
     __slots__ = (
-        "_cpu", "_fired_us", "_firings", "_world", "busy_until_us", "computed", "cores", "count",
-        "factor_ppm", "handler", "inbox", "ingress", "node", "outbox", "recoveries", "released",
-        "slowed_by", "timers", "verify_us", "violations", "wake_id", "work_watched",
+        "_cpu", "_fired_us", "_firings", "_world", "arrival_id", "busy_until_us", "computed",
+        "cores", "count", "factor_ppm", "handler", "inbox", "ingress", "node", "outbox",
+        "recoveries", "released", "slowed_by", "timers", "verify_us", "violations", "wake_id",
+        "work_watched",
     )
     # fmt: on
 
@@ -85,6 +86,8 @@ class Processor(HostBase):
         enough to see any lasting state, and much cheaper than after each message."""
         self._fired_us = self._firings = 0
         """The time of the latest timer event, and the number of timer events at that time."""
+        self.arrival_id = 0
+        """The id of the event whose message ``arrive`` last gave to the handler."""
         self.ingress: Final = Ingress()
         self.inbox: LookAhead | None = None
         """The look-ahead queue; None if each arrival is a scheduler event."""
@@ -119,6 +122,7 @@ class Processor(HostBase):
         # records such a vote and returns the number of signatures that it verified, or else -1.
         checks = self.count(message, local_us)
         if checks < 0:
+            self.arrival_id = event_id
             effects = self.handler(Receive(local_us, message))
             if effects:
                 self._finish(now_us, effects)

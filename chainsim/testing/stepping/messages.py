@@ -10,7 +10,9 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from chainsim.support.text.hints import raise_unknown_attribute
 from chainsim.trace.records import MessageMoved, Record
+from chainsim.trace.records.transient import MessageHandled
 from consensus.messages import Message
+from consensus.outcomes import Outcome, Reason
 
 _OWN_REFERENCES: Final = 2
 """The result of ``getrefcount`` for a list that only the table holds; the call itself adds one."""
@@ -18,6 +20,14 @@ _CHANGING_METHODS: Final = (
     *("append", "extend", "insert", "pop", "remove", "clear", "sort", "reverse"),
     *("__setitem__", "__delitem__", "__iadd__", "__imul__"),
 )
+_PROGRESS: Final = {
+    Outcome.UNKNOWN: 0,
+    Outcome.IGNORED: 1,
+    Outcome.REFUSED: 1,
+    Outcome.KEPT: 2,
+    Outcome.ACCEPTED: 3,
+}
+"""Ranks the outcomes by how far the message got."""
 
 
 class MessageRow(NamedTuple):
@@ -33,6 +43,13 @@ class MessageRow(NamedTuple):
     """``delivered``, ``dropped``, or ``sent`` while it is under way or held."""
     message: Any
     """The protocol's message as it was sent, with the fields of its type."""
+    outcome: Outcome = Outcome.UNKNOWN
+    """``accepted``, ``kept``, ``ignored``, ``refused`` or ``unknown``."""
+    reason: Reason = Reason.NOT_HANDLED
+    kept_for: Reason | None = None
+    """The reason for which the receiver first kept the message, if it did."""
+    handled_us: int | None = None
+    """When the receiver last handled the message; None until it has."""
 
     # An unknown attribute raises an error with a hint. This is hidden from type checkers, for which
     # a ``__getattr__`` would make every attribute name valid.
@@ -43,6 +60,21 @@ class MessageRow(NamedTuple):
 def message_row(at_us: int, from_: str, to: str, message: Message, fate: str) -> MessageRow:
     """The row of a message that was sent at ``at_us``."""
     return MessageRow(at_us, from_, to, message.fault_type, *message.slot(), fate, message)
+
+
+def _after_handling(row: MessageRow, handled: MessageHandled) -> MessageRow:
+    """The row of a message after its receiver has handled it, perhaps not for the first time."""
+    reason = handled.reason
+    # A link may deliver a message twice. The row then tells of the copy that got furthest.
+    is_further = _PROGRESS[reason.outcome] > _PROGRESS[row.outcome]
+    if not (is_further or handled.is_resumed or row.handled_us is None):
+        return row
+    if handled.is_resumed and row.outcome is Outcome.ACCEPTED:
+        return row
+    kept_for = row.kept_for or (reason if reason.outcome is Outcome.KEPT else None)
+    return row._replace(
+        outcome=reason.outcome, reason=reason, kept_for=kept_for, handled_us=handled.at_us
+    )
 
 
 class _Rows(list[MessageRow]):
@@ -75,13 +107,15 @@ class MessageTable:
 
     def __init__(self, records: list[Record]) -> None:
         self._records: Final = records
+        self.handled: Final[list[MessageHandled]] = []
+        """The outcomes so far, which are no part of the trace."""
         self._forget_rows()
 
     def _forget_rows(self) -> None:
         self._rows = _Rows()
         self._positions: dict[int, int] = {}
         """The index of the row for each flight, the id of one message's trip over a link."""
-        self._records_read = 0
+        self._records_read = self._handled_read = 0
 
     def rows(self) -> list[MessageRow]:
         """The rows so far."""
@@ -94,6 +128,12 @@ class MessageTable:
             if isinstance(record, MessageMoved):
                 self._add(record)
         self._records_read = len(self._records)
+        for handled in self.handled[self._handled_read :]:
+            # An outsider's forgery has no flight, and no row.
+            position = self._positions.get(handled.flight) if handled.flight else None
+            if position is not None:
+                self._rows[position] = _after_handling(self._rows[position], handled)
+        self._handled_read = len(self.handled)
         self._rows.is_changed = False
         return self._rows
 

@@ -21,6 +21,7 @@ from chainsim.testing.stepping.replayed_milestones import is_replayed
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MILESTONES, MessageMoved, Record
+from chainsim.trace.records.transient import MessageHandled
 from nodes.validator import Validator
 from scenarios.derived_facts import has_specification
 
@@ -132,6 +133,9 @@ class Stepper:
         self.simulation.repeat_calls_at_end()
         for kind in MILESTONES:
             self.simulation.world.faults.twins.recorder.subscribe(kind, self._on_record)
+        if self._messages:
+            for source in (recorder, self.simulation.world.faults.twins.recorder):
+                source.subscribe(MessageHandled, self.history.messages.handled.append)
         self.simulation.measurement.forks.logs.expect_faults()
         self.simulation.world.faults.choosers = self.choosers
         self.recording.attach(self.simulation)

@@ -15,6 +15,7 @@ from consensus.accountability.rejections import Refusal
 from consensus.effects import Claim, Effect
 from consensus.events import Event
 from consensus.messages import CertifiedState, Message, Proposal
+from consensus.outcomes import Reason
 from consensus.replica_state.promises import Promises
 from consensus.types import Digest, NodeId, Sequence, View
 from nodes.block import Block
@@ -176,6 +177,16 @@ class MessageRefused(Record, frozen=True, tag="message-refused"):
     sender: NodeId
     type: str
     reason: Refusal
+
+
+class MessageHandled(Record, frozen=True, tag="message-handled"):
+    """A node has handled the message of a ``MessageMoved.flight``. It is emitted only if a
+    subscriber exists before the node boots."""
+
+    flight: int
+    reason: Reason
+    is_resumed: bool
+    """Whether the node has returned to a message that it had kept."""
 
 
 class Handled(Record, frozen=True, tag="handled"):

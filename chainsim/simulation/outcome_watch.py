@@ -1,0 +1,94 @@
+"""Ties the outcomes that a validator reports for messages to the *flights* that brought them.
+
+A flight is one message's trip to one receiver. A validator knows nothing of flights, and may report
+on a message long after its arrival: the replica has kept it, or a user's ``handle`` has held it.
+"""
+
+from collections.abc import Callable
+from typing import Final
+
+from chainsim.simulation.scheduler import RECEIVER_SHIFT
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records.transient import MessageHandled
+from consensus.effects import Effect
+from consensus.events import Event, Receive
+from consensus.messages import Message
+from consensus.outcomes import Outcome, Reason
+from consensus.types import NodeId
+
+Handler = Callable[[Event], list[Effect]]
+
+
+class _Flights:
+    """The flights of messages that await a report. Equal messages may have different outcomes, so
+    they are told apart by identity."""
+
+    def __init__(self) -> None:
+        self._waiting: Final[dict[object, list[tuple[Message, int]]]] = {}
+
+    def add(self, message: Message, flight: int) -> None:
+        self._waiting.setdefault(_key(message), []).append((message, flight))
+
+    def take(self, message: Message) -> int | None:
+        """Remove and return the latest flight of ``message``, if it has one."""
+        waiting = self._waiting.get(_key(message), [])
+        for index in reversed(range(len(waiting))):
+            if waiting[index][0] is message:
+                return waiting.pop(index)[1]
+        return None
+
+
+def _key(message: Message) -> object:
+    return message.sender, type(message), message.slot()
+
+
+class OutcomeWatch:
+    """The ``OutcomeObserver`` of one process. It emits a ``MessageHandled`` for each report."""
+
+    def __init__(self, node: NodeId, recorder: Recorder, now_us: Callable[[], int]) -> None:
+        self._node: Final = node
+        self._recorder: Final = recorder
+        self._now_us: Final = now_us
+        self._arriving: Message | None = None
+        """The message that is being handled, until the validator has reported on it."""
+        self._flight = 0
+        self._unreported: Final = _Flights()
+        self._kept: Final = _Flights()
+
+    def watched(self, handle: Handler, arrival_id: Callable[[], int]) -> Handler:
+        """Wrap a node's handler, so that each message gets a record even if nothing reports on it.
+        ``arrival_id`` returns the id of the event that brought the current message."""
+
+        def watched(event: Event) -> list[Effect]:
+            if type(event) is not Receive:
+                return handle(event)
+            self._arriving = event.message
+            self._flight = arrival_id() >> RECEIVER_SHIFT
+            effects = handle(event)
+            if self._arriving is not None:
+                self._arriving = None
+                self._unreported.add(event.message, self._flight)
+                self._emit(self._flight, event.message, None, is_resumed=False)
+            return effects
+
+        return watched
+
+    def on_received(self, message: Message, handled: Message, reason: Reason | None) -> None:
+        if message is self._arriving:
+            self._arriving = None
+            self._emit(self._flight, handled, reason, is_resumed=False)
+        elif (flight := self._unreported.take(message)) is not None:
+            self._emit(flight, handled, reason, is_resumed=False)
+
+    def on_resumed(self, message: Message, handled: Message, reason: Reason | None) -> None:
+        if (flight := self._kept.take(message)) is not None:
+            self._emit(flight, handled, reason, is_resumed=True)
+
+    def _emit(
+        self, flight: int, message: Message, reason: Reason | None, *, is_resumed: bool
+    ) -> None:
+        reason = reason or Reason.UNREPORTED
+        if reason.outcome is Outcome.KEPT:
+            self._kept.add(message, flight)
+        record = MessageHandled(self._now_us(), self._node, flight, reason, is_resumed)
+        self._recorder.detail(record)
