@@ -3,6 +3,10 @@
 Only the loader asks for them. A flag defined as ``Rule(3)`` is true from schema 3 on. The other
 differences between schemas are defaults, which ``loading.converting.migration`` turns into
 ordinary settings.
+
+A file keeps the meaning of its schema, apart from corrected results. So a released schema may gain
+a flag only to correct a result, or to refuse input that was misread or is ambiguous. Such a refusal
+names the edit that settles it, and spares stored runs. Any other new meaning needs the next schema.
 """
 
 from collections.abc import Mapping
@@ -17,7 +21,7 @@ LATEST_SCHEMA: Final = SCHEMAS[-1]
 
 
 class Meanings:
-    """The flags of one schema. The flags of a released schema must never change."""
+    """The flags of one schema."""
 
     def __init__(self, version: Schema) -> None:
         self.version: Final = version
