@@ -1,4 +1,4 @@
-"""The pages call exactly those rules versions and schemas released that a stored release has."""
+"""The pages call exactly those rules versions and schemas released that a release has."""
 
 import json
 import re
@@ -21,6 +21,15 @@ def stated_numbers(page: str, sentence: str) -> list[int]:
     return [int(number) for number in match.groups()]
 
 
+def released_rules_version() -> int:
+    """The latest released rules. A release's samples are stored only when the next one begins, so
+    this version counts as released once the changelog gives it a date."""
+    changelog = (ROOT / "CHANGELOG.md").read_text("utf-8")
+    if f"\n## {__version__} - " in changelog:
+        return LATEST_RULES
+    return RULES_VERSIONS[LAST_RELEASE]
+
+
 def test_the_last_stored_release_is_the_one_before_this_version() -> None:
     """Without this, a new version could begin while the other tests look at an older release."""
     released = json.loads((STORED / LAST_RELEASE / "bench.json").read_bytes())["chainsim"]
@@ -29,11 +38,11 @@ def test_the_last_stored_release_is_the_one_before_this_version() -> None:
 
 
 def test_the_pages_close_every_released_rules_version_and_open_the_next() -> None:
-    released = RULES_VERSIONS[LAST_RELEASE]
+    released = released_rules_version()
     sentence = r"1 to (\d+) are released, so changes go into version (\d+)"
     assert stated_numbers("CONTRIBUTING.md", sentence) == [released, released + 1]
     assert stated_numbers("nodes/ledger/README.md", r"1 to (\d+) are released") == [released]
-    assert LATEST_RULES in (released, released + 1)
+    assert LATEST_RULES - RULES_VERSIONS[LAST_RELEASE] in (0, 1)
 
 
 def test_contributing_closes_every_schema_of_a_released_scenario() -> None:
