@@ -49,9 +49,10 @@ class Prices(
 ):
     """Replays a published series of prices, yields or exchange rates.
 
-    The central bank sends a ``fix`` early on each business day on which the value changes. A day
-    without a value keeps the last one, and a month, quarter or year counts from its first day. The
-    values must begin by the run's first day. Debt is fixed only until it matures.
+    The central bank sends a ``fix`` early on each business day on which the value changes, so a
+    value for one of the run's holidays is skipped. A day without a value keeps the last one, and a
+    month, quarter or year counts from its first day. The values must begin by the run's first day.
+    Debt is fixed only until it matures.
     """
 
     NEEDS_DAYS = True
@@ -75,8 +76,7 @@ class Prices(
     from_: datetime.date | None = None
     """The file's date that is replayed on the run's first day. Later dates keep their distance in
     weeks and working days: the file's Monday to Friday (Sunday to Thursday if it has only those)
-    fill the run's working week. A holiday of the run skips its date. Left out: the run's own
-    dates."""
+    fill the run's working week. Left out: the run's own dates."""
     relative: bool = False
     """With ``true``, only the changes apply, starting from the value that the scenario gives the
     series on the first day. Prices and rates change in proportion, and yields by points."""
