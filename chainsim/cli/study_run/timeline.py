@@ -30,7 +30,7 @@ from chainsim.support.text.foreign import sanitise_text
 from chainsim.support.text.moments import parse_time
 from chainsim.trace.recorder import UNREADABLE
 from chainsim.users_protocols.external import ChildFailure
-from chainsim.users_protocols.timeline import selection, stored, view
+from chainsim.users_protocols.timeline import selection, stored, view, violation
 from chainsim.users_protocols.timeline.collector import Collector
 from chainsim.users_protocols.timeline.steps import Timeline, TimelineStep
 from scenarios.plan.node_names import NodeNames
@@ -68,7 +68,7 @@ def show_timeline(
     if unknown := set(nodes).difference(lanes):
         raise Refused(f'--node: unknown validator "{min(unknown)}"; choose from {", ".join(lanes)}')
     wanted = selection.Filter(nodes, index, since_us, until_us, everything)
-    ends = selection.conflict(timeline, summary)
+    ends = violation.violating_steps(timeline, summary)
     first = summary.first_violation if summary else None
     if summary is not None:
         # Steps without a lane are faults. Partitions and Byzantine faults get their fuller labels.
@@ -83,8 +83,7 @@ def show_timeline(
     else:
         shown, what = selection.select(steps, ends, first, wanted)
         length = view.COMPLETE if everything else view.FILTERED
-        height = first.height if first else 0
-        body = [*view.View(steps, ends, width, length, index=height).lines(shown)]
+        body = [*view.View(steps, ends, width, length, first).lines(shown)]
     notes = []
     if first is not None:
         where = ", ".join(filter(None, (seconds(first.at_us), first.node)))
@@ -140,11 +139,10 @@ def _shorten_timeline(
 ) -> tuple[list[TimelineStep], str, list[str]]:
     """Shortens a timeline to one screen; returns (selected steps, their description, lines)."""
     first = summary.first_violation if summary else None
-    key = first.claims[0].key if first and first.claims else ""
-    lines = view.View(steps, ends, width, view.BRIEF, key, first.height if first else 0).lines
+    lines = view.View(steps, ends, width, view.BRIEF, first).lines
     footer = []
     if summary and first and not ends:
-        honest = selection.honest_steps(steps, summary) or steps
+        honest = violation.honest_steps(steps, summary) or steps
         footer = ["", *view.waiting(selection.steps_until_stall(honest, first), width)]
     room = LINES - min(len(footer), LINES // 3)
     shown, what = selection.brief_timeline(

@@ -3,6 +3,7 @@ an event at a validator together with that validator's reaction.
 
 - ``steps`` defines the entries.
 - ``collector`` builds them from a run's trace, and ``stored`` reads saved ones.
-- ``causes`` ranks the steps by how well they explain a failure.
+- ``violation`` finds the steps at which a check failed, and ``causes`` ranks the others by how well
+  they explain that.
 - ``selection`` picks the steps to show, and ``view`` prints them.
 """

@@ -29,11 +29,13 @@ from chainsim.trace.records import (
     MessageMoved,
     NodeChanged,
     Persisted,
+    Reached,
 )
 from chainsim.users_protocols.external import wire
 from chainsim.users_protocols.timeline import steps
 from chainsim.users_protocols.timeline.steps import ALTERED, UNSENT, Item, Timeline, TimelineStep
 from consensus.declaring.external import Packet
+from consensus.effects import Milestone
 from consensus.events import Receive
 from consensus.messages import Message, Reply, Request
 
@@ -68,6 +70,8 @@ class Collector:
         """Receiver -> the messages that the network delivered."""
         self._awaited: Final[dict[tuple[str, str], deque[Sending]]] = defaultdict(deque)
         """(lane, event type) -> the disk syncs or messages to itself that will cause one."""
+        self._untraced: Final[dict[tuple[str, str, int], TimelineStep]] = {}
+        """(lane, type of item, index) -> the step of a milestone that the trace has yet to show."""
         self._is_node = False
         """Whether the protocol is a ``Node`` class."""
         self._deferring: Final[dict[str, deque[TimelineStep]]] = defaultdict(deque)
@@ -82,6 +86,7 @@ class Collector:
         recorder.subscribe(MessageMoved, self._on_moved)
         recorder.subscribe(Executed, self._on_block)
         recorder.subscribe(Installed, self._on_block)
+        recorder.subscribe(Reached, self._on_milestone)
         for kind in (FaultChanged, NodeChanged, Persisted):
             recorder.subscribe(kind, self._on_change)
 
@@ -108,6 +113,11 @@ class Collector:
     def _on_block(self, record: Executed | Installed) -> None:
         if record.node in self._last and not self.timeline.is_cut:
             self._last[record.node].height = record.sequence
+
+    def _on_milestone(self, record: Reached) -> None:
+        what = steps.MILESTONE_ITEMS.get(record.event, record.event)
+        if step := self._untraced.pop((record.node, what, record.sequence), None):
+            _note_traced(step, record.at_us)
 
     def _on_change(self, record: FaultChanged | NodeChanged | Persisted) -> None:
         if isinstance(record, FaultChanged):
@@ -145,6 +155,10 @@ class Collector:
             for (to, sent), item in zip(sends, items, strict=True):
                 item.fate = UNSENT
                 self._leaving[node, to].append((_identity(sent), (step, item)))
+            for effect in record.effects:
+                if isinstance(effect, Milestone):
+                    what = steps.MILESTONE_ITEMS.get(effect.event, effect.event)
+                    self._untraced[step.lane, what, effect.sequence] = step
             if step.has("write"):
                 self._awaited[record.lane, "write"].append((step, step.event))
 
@@ -165,7 +179,9 @@ class Collector:
             self._find_cause(step, node, arrival)
             self._deferring[lane].extend([step] * (deferred or 0))
             for effect, sending in zip(answer, self._attribute_effects(step, items), strict=True):
-                _, item = sending
+                origin, item = sending
+                if isinstance(effect, wire.Decide):
+                    self._untraced[lane, item.what, item.index] = origin
                 packet = _pop_packet(sends, effect) if isinstance(effect, wire.Send) else None
                 if isinstance(effect, wire.Sync) or (item.peer == node and packet is None):
                     self._awaited[lane, "receive" if item.peer else "synced"].append(sending)
@@ -220,6 +236,7 @@ class Collector:
                 sending[1].fate = f"{sending[1].fate}, lost: {record.cause}".removeprefix(", ")
         elif (sending := _find(self._leaving[node, record.peer], message, UNSENT)) is not None:
             sending[1].fate, self._flights[record.flight] = "", sending
+            _note_traced(sending[0], record.at_us)
         elif node in self._last:
             item = steps.item_of_message("send", record.peer, message, is_node=self._is_node)
             item.fate, self._flights[record.flight] = ALTERED, (self._last[node], item)
@@ -228,6 +245,11 @@ class Collector:
 
 def _new_waiting_queue() -> Waiting:
     return deque(maxlen=WAITING)
+
+
+def _note_traced(step: TimelineStep, at_us: int) -> None:
+    if at_us != step.at_us and at_us not in step.traced_us:
+        step.traced_us.append(at_us)
 
 
 def _arrival_status(sending: Sending) -> str:

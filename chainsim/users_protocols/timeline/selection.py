@@ -5,8 +5,8 @@ The timeline helps users to debug a consensus protocol. Each *step* is one event
 its node's id, such as "v1"; it is "v1'" for the second copy of a Byzantine node that runs twice,
 and empty for a fault. An *index* is a position in the replicated log.
 
-``conflict`` finds the steps at which a safety property broke. They are passed on as ``ends``, and
-printed with the mark ✗. A *stall* is a violation of liveness, and has no such steps.
+``ends`` are the steps at which a check failed, as ``violation.py`` finds them. A *stall* is a lack
+of progress, and has no such steps.
 """
 
 from collections import Counter, defaultdict
@@ -15,17 +15,15 @@ from typing import Final
 
 import msgspec
 
-from chainsim.results.values.summary import ClaimLine, FaultLine, FirstViolation, RunSummary
+from chainsim.results.values.summary import FaultLine, FirstViolation, RunSummary
 from chainsim.users_protocols.timeline import causes
 from chainsim.users_protocols.timeline.steps import (
     CHANGES,
     LEADERSHIP,
     OUTAGES,
-    Item,
-    Timeline,
     TimelineStep,
 )
-from consensus.claims import QUORUM_RULES
+from chainsim.users_protocols.timeline.violation import honest_steps
 
 MAX_SHOWN: Final = 400
 """The limit on the steps that are shown, unless all are asked for."""
@@ -107,12 +105,6 @@ def _faults(
     return [*changes.values()]
 
 
-def honest_steps(steps: list[TimelineStep], summary: RunSummary | None) -> list[TimelineStep]:
-    """The steps of the validators that are never Byzantine."""
-    excluded = {"", *(summary.byzantine if summary else ())}
-    return [step for step in steps if step.lane.rstrip("'") not in excluded]
-
-
 def steps_until_stall(steps: list[TimelineStep], violation: FirstViolation) -> list[TimelineStep]:
     """The steps up to the time at which a stall was reported or diagnosed, whichever is later."""
     until_us = max(violation.at_us, violation.stall.seen_us if violation.stall else 0)
@@ -173,85 +165,6 @@ def select(
     if ends and wanted.since_us is None:
         return shown[-MAX_SHOWN:], f"{what}; only the last {MAX_SHOWN}"
     return shown[:MAX_SHOWN], f"{what}; only the first {MAX_SHOWN}"
-
-
-def conflict(timeline: Timeline, summary: RunSummary | None) -> list[TimelineStep]:
-    """Return the step at which the first violation happened, preceded by any step of an honest node
-    that it contradicts, such as another decision for the same index.
-
-    The result is empty for a stall, or if the step is not in the timeline. Without a ``summary`` of
-    the run's checks, it is the run's last step.
-    """
-    steps = timeline.steps
-    if summary is None:
-        return steps[-1:]
-    violation = summary.first_violation
-    stalls = {check.name for check in summary.checks if check.kind == "liveness"}
-    if violation is None or violation.check in stalls:
-        return []
-    if timeline.is_cut and steps[-1].at_us < violation.at_us:
-        return []
-    before = honest_steps(steps, summary)
-    # A replayed counterexample (a "schedule") ends at its violation, so all its steps came before.
-    # Their times can't be compared, because the clocks of other nodes may be ahead.
-    if not summary.schedule:
-        before = [step for step in before if step.at_us <= violation.at_us]
-    # A protocol can make *claims* for the checks to verify, such as "I vote for X in round 3". Two
-    # claims violate a rule by contradicting each other; a single one by citing a false quorum.
-    is_quorum = len(violation.claims) == 1
-    if claimed := [
-        step for claim in violation.claims for step in _claiming(before, claim, is_quorum)
-    ]:
-        return claimed
-    node_steps = [step for step in before if step.lane == violation.node]
-    # Otherwise look for the node's last election or decision, and for one that contradicts it.
-    what = "elected" if violation.check == "one-leader-per-term" else "decide"
-    outcomes = [
-        (step, item)
-        for step in before
-        for item in step.effects
-        if item.what == what and (what == "elected" or item.index == violation.height)
-        if item.synced_us <= violation.at_us
-    ]
-    for step, item in reversed(outcomes):
-        if step.lane != violation.node:
-            continue
-        if what == "elected":
-            rivals = [
-                s for s, outcome in outcomes if outcome.term == item.term and s.lane != step.lane
-            ]
-        else:
-            rivals = [s for s, outcome in outcomes if _decisions_conflict(outcome, item)]
-        if rivals or max(step.at_us, item.synced_us) >= violation.at_us:
-            return [rival for rival in rivals[:1] if rival is not step] + [step]
-    # Fall back on the node's last step. That may have come after the violating one, since effects
-    # are traced only when CPU and disk are done, so it must concern the same index.
-    last_effects = node_steps[-1].effects if node_steps else []
-    is_about = any(effect.index == violation.height > 0 for effect in last_effects)
-    return node_steps[-1:] if is_about or violation.check == "invariant" else []
-
-
-def _claiming(steps: list[TimelineStep], claim: ClaimLine, is_quorum: bool) -> list[TimelineStep]:
-    """Return the step that made ``claim`` in a list, which is empty if ``steps`` lacks it.
-
-    A claim takes effect only once it is on disk, so the node may have made later claims under the
-    same key. The latest step with the same value is therefore preferred to the latest of all.
-    """
-    candidates = [
-        (item.text.replace(" ", "") == claim.value.replace(" ", ""), step.at_us, step)
-        for step in steps
-        if step.lane == claim.node and step.at_us <= claim.at_us
-        for item in step.effects
-        if item.what == "claim" and item.name == claim.key and item.synced_us <= claim.at_us
-        if (item.kind in QUORUM_RULES) == is_quorum
-    ]
-    return [max(candidates, key=lambda entry: entry[:2])[2]] if candidates else []
-
-
-def _decisions_conflict(one: Item, other: Item) -> bool:
-    """Whether two decisions conflict: in the request decided, or in their block digests."""
-    digests = {one.digest, other.digest} - {""}
-    return one.tokens != other.tokens or len(digests) > 1
 
 
 def drop_repeated_steps(steps: list[TimelineStep]) -> list[TimelineStep]:

@@ -33,6 +33,8 @@ NO_OP: Final = "no-op"
 OUTAGES: Final = ("begins", "ends", "boot", "down", "paused", "resumed", "panic")
 LEADERSHIP: Final = ("elected", "view-change-started", "new-view-entered")
 CHANGES: Final = (*OUTAGES, *LEADERSHIP, "write", "replace", "decide", "snapshot", "synced")
+MILESTONE_ITEMS: Final = {"committed": "decide", LEADER_ELECTED: "elected"}
+"""The milestones whose ``Item.what`` is not their own name."""
 MAX_TEXT: Final = 4_000
 """The maximum number of characters that are kept of one message or record."""
 _NUMBER: Final = re.compile(r"\b[0-9a-f]*[0-9][0-9a-f]*\b")
@@ -107,6 +109,9 @@ class TimelineStep(Struct, omit_defaults=True):
     """The number of the step that sent this message, or that began this disk sync; 0 if none."""
     height: int = 0
     """The last block that the node executed or installed before its next step; 0 if none."""
+    traced_us: list[int] = []
+    """The times at which its messages and milestones reached the trace, and so the checks. They are
+    later than ``at_us`` if the effects waited for the CPU or the disk."""
 
     @property
     def items(self) -> tuple[Item, ...]:

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from itertools import groupby
 from typing import Final
 
+from chainsim.results.values.summary import FirstViolation
 from chainsim.support.text.foreign import sanitise_text
 from chainsim.support.text.quantities import seconds
 from chainsim.users_protocols.timeline.steps import MAX_TEXT, UNSENT, Item, TimelineStep, shortened
@@ -42,8 +43,8 @@ _OWN_KIND: Final = re.compile(r'(?:kind|type):"([^"]*)", ')
 class View:
     """Formats a timeline's steps, cutting each message or record to ``length`` characters.
 
-    The ``marked`` steps are those that violate a check. ``key`` and ``index`` name the claim and
-    the log position in dispute; the briefest form hides other claims, but never that decision.
+    The ``marked`` steps are those that caused the ``violation``. The briefest form hides all claims
+    but the disputed one, and never hides the disputed decision.
     The lines have these marks:
 
     - ``0.055067``: The virtual time in seconds, whatever the node's own clock shows.
@@ -51,8 +52,9 @@ class View:
     - ``…``: Part of a long value is left out.
     - ``●···``: One column per validator, with ``●`` at the validator that acts. ``━━━━`` is a
       fault.
-    - ``✗``: The violating event, and the earlier decision or claim that it contradicts. No event is
-      marked if the trace doesn't identify it.
+    - ``✗``: The violating event, and the earlier decision or claim that it contradicts. Events that
+      wait for the same disk sync may be marked together. A failure that no event causes, such as a
+      missed deadline, has a line of its own.
     - ``v1'``: The second copy of a Byzantine validator that runs twice (Twins).
     - ``→``: The validator's responses in the order in which it returned them, or its note or
       standard error. ``elected`` means that the node names itself leader.
@@ -73,9 +75,11 @@ class View:
         marked: list[TimelineStep],
         width: int,
         length: int,
-        key: str = "",
-        index: int = 0,
+        violation: FirstViolation | None = None,
     ) -> None:
+        key = violation.claims[0].key if violation and violation.claims else ""
+        index = violation.height if violation else 0
+        self._unmarked_violation = None if marked else violation
         self._lanes = sorted({step.lane for step in steps} - {""})
         self._times_us = {step.number: step.at_us for step in steps}
         self._time_width = len(_format_seconds(steps[-1].at_us))
@@ -89,7 +93,11 @@ class View:
         name_width = max(map(len, self._lanes), default=0)
         indexes = {step.event.index for step in shown if step.lane}
         previous = 0
+        violation = self._unmarked_violation
         for step in shown:
+            if violation is not None and step.at_us > violation.at_us:
+                yield from self._violation_lines(violation, previous)
+                violation = None
             gap = "⋮" if step.number > previous + 1 else " "
             head = f"{_format_seconds(step.at_us):>{self._time_width}}{gap}{self._gutter(step)} "
             head += f"{step.lane:<{name_width}} "
@@ -102,6 +110,17 @@ class View:
             yield from _wrap_lines(event, head, self._width)
             for words in self._describe_effects(step, indexes):
                 yield from _wrap_lines(words, " " * len(head) + "→ ", self._width)
+        if violation is not None:
+            yield from self._violation_lines(violation, previous)
+
+    def _violation_lines(self, violation: FirstViolation, previous: int) -> list[str]:
+        """The line of a violation that no step caused; ``previous`` is the step printed last."""
+        is_gap = self._times_us.get(previous + 1, violation.at_us) < violation.at_us
+        at = _format_seconds(violation.at_us)
+        marks = "✗" * (len(self._lanes) if len(self._lanes) <= MAX_LANES else 1)
+        head = f"{at:>{self._time_width}}{'⋮' if is_gap else ' '}{marks} "
+        place = f" at {violation.node}" if violation.node else ""
+        return _wrap_lines(f"the check {violation.check} fails{place}", head, self._width)
 
     def _gutter(self, step: TimelineStep) -> str:
         """Draws a step's lanes: a mark in its node's column, or a bar across all for a fault."""

@@ -5,7 +5,6 @@ import shlex
 import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
@@ -16,9 +15,9 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Handled
 from chainsim.users_protocols.external import commands, setting
 from chainsim.users_protocols.external.values import Codec, as_python_source
-from chainsim.users_protocols.timeline import causes, selection, stored, view
+from chainsim.users_protocols.timeline import causes, stored, view
 from chainsim.users_protocols.timeline.collector import Collector
-from chainsim.users_protocols.timeline.steps import Item, Timeline, TimelineStep
+from chainsim.users_protocols.timeline.steps import Item, TimelineStep
 from consensus.effects import Broadcast, Persist
 from consensus.events import TimerFired
 from consensus.messages import Commit
@@ -166,7 +165,8 @@ def test_contradicting_claims_are_both_marked_with_the_crash_between_them(
 
 def test_a_step_with_many_decisions_shows_the_violating_and_the_last_one() -> None:
     step = receipt(1, "v1", 1, *(Item("decide", index=index) for index in range(1, 20)))
-    text = "\n".join(view.View([step], [], 80, view.BRIEF, index=9).lines([step]))
+    first = FirstViolation(check="agreement", at_us=1, node="a", height=9, meaning="")
+    text = "\n".join(view.View([step], [step], 80, view.BRIEF, first).lines([step]))
     assert "decide index=9" in text
     assert "decide index=19" in text
     assert "more effects" in text
@@ -207,14 +207,3 @@ def test_effects_keep_the_order_in_which_the_replica_returned_them() -> None:
         recorder.detail(Handled(0, "a", False, TimerFired(0, ("status",)), effects, None))
     orders = [[item.what for item in step.effects] for step in collector.timeline.steps]
     assert orders == [["send", "send", "write"], ["write", "send", "send"]]
-
-
-@pytest.mark.parametrize(("last_index", "marked"), [(3, [2]), (4, [])])
-def test_an_earlier_correct_decision_is_not_marked(last_index: int, marked: list[int]) -> None:
-    steps = [
-        receipt(1, "b", 3, Item("decide", index=3)),
-        receipt(2, "b", 3, Item("send", index=last_index)),
-    ]
-    violation = FirstViolation(check="true-votes", at_us=9, node="a", height=3, meaning="")
-    summary = SimpleNamespace(first_violation=violation, checks=(), byzantine=(), schedule=())
-    assert [step.number for step in selection.conflict(Timeline(steps), summary)] == marked

@@ -15,7 +15,7 @@ from chainsim.testing import cluster
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import Executed, Violation
 from chainsim.users_protocols.protocol_run.run import run_steps
-from chainsim.users_protocols.timeline import selection
+from chainsim.users_protocols.timeline import violation
 from chainsim.users_protocols.timeline.collector import Collector
 from scenarios.loader import load, resolved_toml
 from scenarios.tables.schedule_spec import Deliver
@@ -78,7 +78,7 @@ def test_each_arrival_in_a_timeline_follows_the_step_that_sent_it(folder):
 
 def test_a_fork_marks_both_decisions_although_the_earlier_step_has_the_later_time():
     scenario = scheduled(SELFISH, FORK.replace('"1ms"', '"20ms"'))
-    ends = selection.conflict(timeline_of(scenario), chainsim.run(scenario).summary)
+    ends = violation.violating_steps(timeline_of(scenario), chainsim.run(scenario).summary)
     assert [(step.lane, step.at_us) for step in ends] == [("n1", 20_000), ("n2", 10_000)]
 
 

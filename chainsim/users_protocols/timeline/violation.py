@@ -1,0 +1,110 @@
+"""Finds the steps of a timeline at which the run's first violation happened.
+
+A *step* is one event that a node handled, with its effects; its ``lane`` is the node's id. A check
+reports a violation at the time of the trace record that it judged. So the violating step is the one
+that the node took at that time, or whose effects were traced then.
+"""
+
+from chainsim.results.values.summary import ClaimLine, FirstViolation, RunSummary
+from chainsim.users_protocols.timeline.steps import Item, Timeline, TimelineStep
+from consensus.claims import QUORUM_RULES
+
+
+def honest_steps(steps: list[TimelineStep], summary: RunSummary | None) -> list[TimelineStep]:
+    """The steps of the validators that are never Byzantine, and of the one that a check blames."""
+    excluded = set(summary.byzantine if summary else ())
+    if summary and summary.first_violation:
+        excluded.discard(summary.first_violation.node)
+    return [step for step in steps if step.lane and step.lane.rstrip("'") not in excluded]
+
+
+def violating_steps(timeline: Timeline, summary: RunSummary | None) -> list[TimelineStep]:
+    """Return the step at which the first violation happened, preceded by any step of an honest node
+    that it contradicts, such as another decision for the same index.
+
+    The result is empty if no step caused the violation, as in a stall, or if that step is not in
+    the timeline. Without a ``summary`` of the run's checks, it is the run's last step.
+    """
+    steps = timeline.steps
+    if summary is None:
+        return steps[-1:]
+    violation = summary.first_violation
+    if violation is None or violation.stall is not None:
+        return []
+    if timeline.is_cut and steps[-1].at_us < violation.at_us:
+        return []
+    before = honest_steps(steps, summary)
+    # A replayed counterexample (a "schedule") ends at its violation, so all its steps came before.
+    # Their times can't be compared, because the clocks of other nodes may be ahead.
+    if not summary.schedule:
+        before = [step for step in before if step.at_us <= violation.at_us]
+    # A protocol can make *claims* for the checks to verify, such as "I vote for X in round 3". Two
+    # claims violate a rule by contradicting each other; a single one by citing a false quorum.
+    is_quorum = len(violation.claims) == 1
+    claimed = [step for claim in violation.claims for step in _claiming(before, claim, is_quorum)]
+    return claimed or _rival_outcomes(before, violation) or _at_that_time(before, violation)
+
+
+def _rival_outcomes(steps: list[TimelineStep], violation: FirstViolation) -> list[TimelineStep]:
+    """The node's last election or decision that contradicts another, preceded by that other."""
+    what = "elected" if violation.check == "one-leader-per-term" else "decide"
+    outcomes = [
+        (step, item)
+        for step in steps
+        for item in step.effects
+        if item.what == what and (what == "elected" or item.index == violation.height)
+        if item.synced_us <= violation.at_us
+    ]
+    for step, item in reversed(outcomes):
+        if step.lane != violation.node:
+            continue
+        for rival, outcome in outcomes:
+            if what == "elected":
+                contradicts = outcome.term == item.term and rival.lane != step.lane
+            else:
+                contradicts = _decisions_conflict(outcome, item)
+            if contradicts:
+                return [step] if rival is step else [rival, step]
+    return []
+
+
+def _at_that_time(steps: list[TimelineStep], violation: FirstViolation) -> list[TimelineStep]:
+    """The node's steps that were taken or traced at the time of the violation.
+
+    One disk sync can release the effects of several steps. Those that concern the violation's
+    index are preferred then, and the sync itself is marked only if nothing else is.
+    """
+    found = [
+        step
+        for step in steps
+        if step.lane == violation.node
+        if violation.at_us in (step.at_us, *step.traced_us, *(i.synced_us for i in step.effects))
+    ]
+    acting = [step for step in found if step.effects]
+    about_index = [
+        step for step in acting if any(item.index == violation.height > 0 for item in step.effects)
+    ]
+    return about_index or acting or found[-1:]
+
+
+def _claiming(steps: list[TimelineStep], claim: ClaimLine, is_quorum: bool) -> list[TimelineStep]:
+    """Return the step that made ``claim`` in a list, which is empty if ``steps`` lacks it.
+
+    A claim takes effect only once it is on disk, so the node may have made later claims under the
+    same key. The latest step with the same value is therefore preferred to the latest of all.
+    """
+    candidates = [
+        (item.text.replace(" ", "") == claim.value.replace(" ", ""), step.at_us, step)
+        for step in steps
+        if step.lane == claim.node and step.at_us <= claim.at_us
+        for item in step.effects
+        if item.what == "claim" and item.name == claim.key and item.synced_us <= claim.at_us
+        if (item.kind in QUORUM_RULES) == is_quorum
+    ]
+    return [max(candidates, key=lambda entry: entry[:2])[2]] if candidates else []
+
+
+def _decisions_conflict(one: Item, other: Item) -> bool:
+    """Whether two decisions conflict: in the request decided, or in their block digests."""
+    digests = {one.digest, other.digest} - {""}
+    return one.tokens != other.tokens or len(digests) > 1

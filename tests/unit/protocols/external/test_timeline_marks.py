@@ -1,0 +1,68 @@
+"""Every timeline of a failed run marks where its first check failed."""
+
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from chainsim.explore.mutants import planted
+from chainsim.results.values.summary import FirstViolation
+from chainsim.runs.replay import replay
+from chainsim.users_protocols.timeline import view
+from chainsim.users_protocols.timeline.collector import Collector
+from chainsim.users_protocols.timeline.steps import Item, Timeline, TimelineStep
+from chainsim.users_protocols.timeline.violation import violating_steps
+from tests.mutants.counterexamples import COUNTEREXAMPLES
+
+ROWS = {row.name: row for row in COUNTEREXAMPLES}
+VIOLATION = FirstViolation(check="true-votes", at_us=9, node="a", height=3, meaning="")
+
+
+def step(number, index, traced_us=(), lane="a"):
+    effects = [Item("send", index=index)]
+    return TimelineStep(number, 2 * number, lane, Item("timer"), effects, traced_us=[*traced_us])
+
+
+def marked_numbers(*steps):
+    summary = SimpleNamespace(first_violation=VIOLATION, byzantine=(), schedule=())
+    return [step.number for step in violating_steps(Timeline([*steps]), summary)]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "effect"),
+    [
+        ("517", ("send", "commit")),  # too few PREPAREs; the vote waits for the disk
+        ("320", ("send", "view-change")),  # a check of liveness that blames one step
+        ("613", ("decide", "")),  # a check of money
+        ("505", ("send", "checkpoint")),  # the blamed validator counts as Byzantine
+    ],
+)
+def test_the_marked_step_is_the_one_whose_effect_broke_the_rule(name, effect, tmp_path: Path):
+    row, collector = ROWS[name], Collector()
+    scenario = row.load(str(row.path), has_bug=True)
+    with planted(row.mutant):
+        summary = replay(scenario, tmp_path, listen=collector.listen).summary
+    (marked,) = violating_steps(collector.timeline, summary)
+    assert marked.lane == summary.first_violation.node
+    assert effect in {(item.what, item.kind) for item in marked.effects}
+
+
+def test_a_step_is_marked_for_the_time_of_its_effects_and_not_for_being_the_last():
+    assert marked_numbers(step(1, 3, [9]), step(2, 3, [9], lane="b"), step(3, 3, [12])) == [1]
+    assert marked_numbers(step(1, 3, [8]), step(2, 3)) == []
+
+
+def test_of_the_steps_behind_one_sync_only_those_about_the_violated_index_are_marked():
+    assert marked_numbers(step(1, 2, [9]), step(2, 3, [9]), step(3, 4, [9])) == [2]
+
+
+@pytest.mark.parametrize(
+    ("shown", "place", "gap"), [((4, 5), 2, " "), ((1, 5), 2, "⋮"), ((1, 4), 4, " ")]
+)
+def test_a_violation_without_a_step_has_a_line_at_its_time(shown, place, gap):
+    steps = [step(number, 3, lane="ab"[number % 2]) for number in range(1, 6)]
+    printer = view.View(steps, [], 80, view.BRIEF, VIOLATION)
+    lines = [*printer.lines([steps[number - 1] for number in shown])]
+    assert [line for line in lines if "✗" in line] == [lines[place]]
+    assert lines[place] == f"0.000009{gap}✗✗ the check true-votes fails at a"
