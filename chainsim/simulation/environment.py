@@ -11,6 +11,7 @@ from typing import Any, Final, Protocol
 
 from chainsim.simulation.scheduler import Scheduler
 from chainsim.simulation.settings import WorldSettings
+from chainsim.simulation.twin_routes import Split
 from chainsim.simulation.user import Answer
 from chainsim.trace.recorder import Recorder
 from consensus.accountability.rejections import Rejection
@@ -60,9 +61,8 @@ class Emitter[H](Protocol):
 class Transport[H](Protocol):
     """Sends a host's messages and records their delivery or loss."""
 
-    twins: dict[str, str]
+    twins: dict[str, Split]
 
-    def receivers(self, sender: H, to: tuple[str, ...], message: Message) -> tuple[str, ...]: ...
     def unicast(self, now_us: int, sender: H, to: str, message: Message) -> None: ...
     def broadcast(self, now_us: int, sender: H, to: tuple[str, ...], message: Message) -> None: ...
     def process_changed(self, now_us: int, host: H) -> None: ...

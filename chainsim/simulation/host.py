@@ -67,6 +67,11 @@ class SimHost(Processor):
         return self.node is not None
 
     @property
+    def runs_here(self) -> bool:
+        """Whether this OS process runs the node, and so any second copy of it."""
+        return not self.REMOTE
+
+    @property
     def occupied_until_us(self) -> int:
         """When the CPU work and the fsync in progress end, if a process runs."""
         return max(self.busy_until_us, self.outbox.synced_at_us)
@@ -193,6 +198,7 @@ class SimHost(Processor):
         self.busy_until_us = NEVER_US
         self.paused = False
         self.released = None
+        self.connections = {}
         self.wake_id = 0
         self.cpu_meter.abort(now_us)
         if self.cores is not None:

@@ -29,7 +29,9 @@ from scenarios.support.rng import PPM
 from scenarios.tables.standby_spec import Standby
 
 Kind = Literal["validator", "client", "observer", "twin"]
-"""A *twin* is the second copy of a Byzantine validator, if it has a machine of its own."""
+"""A *twin* is the second copy of a Byzantine validator."""
+RUN_REPLICAS: Final = ("validator", "twin")
+"""The kinds of host that take part in consensus."""
 
 
 class NodeSpec(NamedTuple):
@@ -105,6 +107,7 @@ class HostBase:
         "role",
         "rules",
         "send_queue",
+        "shadow_of",
         "signs_as",
         "spare_city",
         "standby",
@@ -130,6 +133,8 @@ class HostBase:
         self.keys: Final = spec.keys
         self.signs_as = spec.party if spec.kind == "client" and spec.party else original_of(spec.id)
         """The ``sender`` of the node's own messages; for a client, its party."""
+        self.shadow_of: NodeId | None = None
+        """For a twin that faults can't name (a *shadow*): the validator whose faults it shares."""
         # An event id packs the scheduling host, a counter and the receiver into one integer.
         self.id_base: Final = instance << INSTANCE_SHIFT
         self.packed: Final = instance << RECEIVER_SHIFT

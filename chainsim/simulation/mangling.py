@@ -106,6 +106,11 @@ class Ranks:
         """The number of messages so far. It stops growing after the last change of ranks."""
         return min(self._seen, max(self._changes, default=0))
 
+    def add(self, receiver: int) -> None:
+        """Give a receiver that has just joined the lowest rank, unless it has one from earlier."""
+        if receiver not in self.order:
+            self.order.append(receiver)
+
     def wait_us(self, receiver: int) -> int:
         """Count a message to ``receiver`` and return its extra delay. If the fault's ``changes``
         lists this count, the receiver first drops to the lowest rank."""

@@ -14,6 +14,7 @@ from chainsim.simulation.devices.slowdown import finish_us
 from chainsim.simulation.environment import STEPPED, Environment
 from chainsim.simulation.host_base import HostBase
 from chainsim.simulation.scheduler import DISK
+from chainsim.simulation.twin_routes import addressees, receivers
 from chainsim.trace.records import Claimed, Persisted, Sent, Withheld
 from consensus import effects as do
 
@@ -126,18 +127,36 @@ class Outbox:
 
     def _send(self, now_us: int, host: HostBase, effect: do.Send | do.Broadcast) -> None:
         world, message = self._world, effect.message
+        if world.network.twins:
+            self._send_among_twins(now_us, host, effect)
+            return
         world.emitter.signed(now_us, host, message)
         if message.TYPE in world.recorder.sent:
             to = (effect.to,) if type(effect) is do.Send else effect.to
             world.recorder.leaves(Sent(now_us, host.id, to, message))  # type: ignore[arg-type]
-        if world.network.twins:
-            to = (effect.to,) if type(effect) is do.Send else effect.to
-            for name in world.network.receivers(host, to, message):  # type: ignore[arg-type]
-                world.network.unicast(now_us, host, name, message)
-        elif type(effect) is do.Send:
+        if type(effect) is do.Send:
             world.network.unicast(now_us, host, effect.to, message)
         else:
             world.network.broadcast(now_us, host, effect.to, message)  # type: ignore[arg-type]
+
+    def _send_among_twins(
+        self, now_us: int, host: HostBase, effect: do.Send | do.Broadcast
+    ) -> None:
+        """Send a message while some validator has a *twin*, a second copy on another host."""
+        world, message = self._world, effect.message
+        network = world.network
+        to = addressees(network.twins, now_us, host, effect)
+        if not to:
+            return
+        world.emitter.signed(now_us, host, message)
+        if message.TYPE in world.recorder.sent:
+            world.recorder.leaves(Sent(now_us, host.id, to, message))
+        names = receivers(network.twins, now_us, host, to, message)
+        if type(effect) is do.Send:
+            for name in names:
+                network.unicast(now_us, host, name, message)
+        elif names:
+            network.broadcast(now_us, host, names, message)
 
     def _record_claim(self, now_us: int, host: HostBase, effect: do.Claim) -> None:
         self._world.recorder.detail(Claimed(now_us, host.id, effect))

@@ -24,7 +24,7 @@ from chainsim.simulation.devices.cores import Cores
 from chainsim.simulation.devices.cpu import CLIENTS, CONSENSUS, OWN, Ingress, Item, worked_record
 from chainsim.simulation.devices.slowdown import Recoveries, finish_us
 from chainsim.simulation.environment import Environment
-from chainsim.simulation.host_base import HostBase, NodeSpec
+from chainsim.simulation.host_base import RUN_REPLICAS, HostBase, NodeSpec
 from chainsim.simulation.outbox import Outbox
 from chainsim.simulation.scheduler import DISK, INSTANCE_SHIFT, MESSAGE, NEVER_US
 from chainsim.simulation.timers import NamedTimer, Timers
@@ -62,9 +62,9 @@ class Processor(HostBase):
     # fmt: off
     __slots__ = (
         "_cpu", "_fired_us", "_firings", "_world", "arrival_id", "busy_until_us", "computed",
-        "cores", "count", "factor_ppm", "handler", "inbox", "ingress", "node", "outbox",
-        "recoveries", "released", "slowed_by", "timers", "verify_us", "violations", "wake_id",
-        "work_watched",
+        "connections", "cores", "count", "factor_ppm", "handler", "inbox", "ingress", "node",
+        "outbox", "recoveries", "released", "slowed_by", "timers", "verify_us", "violations",
+        "wake_id", "work_watched",
     )
     # fmt: on
 
@@ -88,6 +88,8 @@ class Processor(HostBase):
         """The time of the latest timer event, and the number of timer events at that time."""
         self.arrival_id = 0
         """The id of the event whose message ``arrive`` last gave to the handler."""
+        self.connections: dict[str, int] = {}
+        """Peer -> the number of open connections to it that the process has been told of."""
         self.ingress: Final = Ingress()
         self.inbox: LookAhead | None = None
         """The look-ahead queue; None if each arrival is a scheduler event."""
@@ -183,14 +185,19 @@ class Processor(HostBase):
         if self.busy_until_us > now_us:
             self._queue_in_order(now_us, peer, (LinkChanged, 0, (peer, mark)))
             return
-        effects = self.handler(LinkChanged(self.local(now_us), peer.id, mark is not None))
+        # A validator and its twin are one peer, whose link is up while either has a connection.
+        before = self.connections.get(peer.signs_as, 0)
+        after = self.connections[peer.signs_as] = before + (-1 if mark is None else 1)
+        effects: list[do.Effect] = []
+        if not (before and after):
+            effects = self.handler(LinkChanged(self.local(now_us), peer.signs_as, mark is not None))
         if mark is not None:
             effects = [mark, *effects]
         if effects:
             self._finish(now_us, effects)
 
     def _queue_in_order(self, now_us: int, sender: HostBase, item: Item) -> None:
-        class_ = CONSENSUS if sender.kind in ("validator", "twin") else CLIENTS
+        class_ = CONSENSUS if sender.kind in RUN_REPLICAS else CLIENTS
         self.ingress.push(class_, sender.instance, item, now_us, limited=False)
         if not self.wake_id and not self.paused:
             self._wake_at(self.busy_until_us)

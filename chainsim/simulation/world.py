@@ -113,6 +113,8 @@ class World:
         """The nodes that verbs admit, whether they join during the run or boot at its start."""
         self.joined: set[NodeId] = set()
         """The nodes that have joined during the run."""
+        self.shadows: dict[SimHost, SimHost] = {}
+        """Validator -> its running twin, if faults can't name that twin and so hit both."""
         self.adversary: Adversary | None = None
         """Builds the wrappers of Byzantine validators."""
         self.intruder: Intruder | None = None
@@ -199,7 +201,10 @@ class World:
         self.joined.add(spec.id)
         self.entrants.add(spec.id)
         self.add_node(spec, host)
-        host = self.hosts[-1]
+        self.start_joined(now_us, self.hosts[-1])
+
+    def start_joined(self, now_us: int, host: SimHost) -> None:
+        """Apply the active faults to a host that has joined or returned, and boot it."""
         self.network.relocated()  # senders have cached whom each name stands for
         self.faults.on_joined(now_us, host)
         self.boot_unless_held(now_us, host)
@@ -463,6 +468,7 @@ class World:
             host.discard()
         self.hosts.clear()
         self.validators.clear()
+        self.shadows.clear()
         self.network.discard()
         self.faults.discard()
         skipper = self.skipper

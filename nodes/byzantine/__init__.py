@@ -5,15 +5,11 @@ what the honest node receives and rewrites what it sends. Its *traits* are class
 describe it. A scenario names a behaviour from ``BEHAVIOURS``, or a user's own class.
 """
 
-from collections.abc import Callable
-
 from nodes.byzantine.attacker import Accessory, Attacker, Draws, Options
 from nodes.byzantine.base import Behaviour
 from nodes.byzantine.behaviours import BEHAVIOURS
-from nodes.byzantine.twins import Twins, disguise_as_twins
 from nodes.byzantine.users import UsersBehaviour
 from nodes.byzantine.wrapper import Byzantine, Disguise, HostileNode
-from nodes.node import Node
 
 
 def is_user_attack(name: str) -> bool:
@@ -27,16 +23,6 @@ def behaviour_traits(name: str) -> type[Behaviour]:
     return UsersBehaviour if is_user_attack(name) else BEHAVIOURS.get(name, Behaviour)
 
 
-def disguise(behaviour: Behaviour, second: Callable[[], Node]) -> Disguise:
-    """Return the wrapper that makes a validator Byzantine. Its state survives the node's crashes.
-
-    ``second`` builds the copy of the validator for a behaviour that has a twin.
-    """
-    if behaviour.HAS_TWIN:
-        return disguise_as_twins(behaviour, second)
-    return lambda inner: Byzantine(inner, behaviour)
-
-
 __all__ = [
     "BEHAVIOURS",
     "Accessory",
@@ -47,8 +33,6 @@ __all__ = [
     "Draws",
     "HostileNode",
     "Options",
-    "Twins",
     "behaviour_traits",
-    "disguise",
     "is_user_attack",
 ]

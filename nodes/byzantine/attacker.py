@@ -61,8 +61,6 @@ class Options(msgspec.Struct, frozen=True, kw_only=True):
     """The delay or time offset to apply; 0 selects the behaviour's default."""
     changes: tuple[str, ...] = ()
     """The alterations to make, from ``Behaviour.CHANGES``; empty selects the default."""
-    named: bool = False
-    """Whether the second copy of twins runs on another machine."""
     members: tuple[NodeId, ...] = ()
     """All validators that the same fault makes Byzantine, including this one."""
 

@@ -89,8 +89,8 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     step: Annotated[int, msgspec.Meta(ge=-8, le=8)] = 1
     """The amount added to a numeric field (mutate-round)."""
     named: bool | None = None
-    """Whether the second copy of twins is a node of its own, ``v0'`` for ``v0``, which faults and a
-    step's ``via`` can name. Other faults then take the place of ``groups``."""
+    """Whether faults and a step's ``via`` can name the second copy of twins, as ``v0'``, and so
+    replace ``groups``. Otherwise the faults of ``v0`` hit both copies."""
 
     @property
     def traits(self) -> type[Behaviour]:
@@ -198,8 +198,13 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
         return (HostileInRound(**fields, view=self.view, field=self.field, step=self.step),)
 
 
+def has_twins(fault: Fault) -> bool:
+    """Whether a fault runs a second copy of its validators."""
+    return isinstance(fault, ByzantineFault) and fault.traits.HAS_TWIN
+
+
 def named_twins(faults: Iterable[Fault]) -> tuple[str, ...]:
-    """The names of the twins that ``faults`` start as nodes of their own."""
+    """The names of the twins that ``faults`` start and that other faults can name."""
     names: list[str] = []
     for fault in faults:
         if isinstance(fault, ByzantineFault) and fault.named and fault.traits.HAS_TWIN:

@@ -22,6 +22,7 @@ from chainsim.explore.sweep.ledger_run import run_on_ledger
 from chainsim.explore.sweep.outcome import DETAIL, SEVERITY, Outcome, fault_kinds, run_scenario
 from chainsim.results.storage.run_folder import SCENARIO, SUMMARY
 from scenarios.errors import ScenarioErrors
+from scenarios.faults.byzantine import has_twins
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.loading.reading.saved_by import repeats_finds_of, with_release_header
 from scenarios.schema import Scenario
@@ -72,7 +73,8 @@ def rerun_failure(job: Job, recorded: Outcome) -> Outcome | None:
         return replace(again, seed=recorded.seed, scenario=resolved_toml(scenario))
     # A pass counts only if the steps still fit the protocol, and this release can reproduce the
     # runs of the one that recorded it.
-    return None if repeats_finds_of(recorded.recorded_by) and not again.is_unfit else recorded
+    repeats = repeats_finds_of(recorded.recorded_by, has_twins=any(map(has_twins, scenario.faults)))
+    return None if repeats and not again.is_unfit else recorded
 
 
 def load_to_rerun(job: Job, toml: str, release: str) -> Scenario | None:

@@ -11,19 +11,20 @@ The parent process decides when faults begin and end, and the child reports back
 """
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import Final
+from typing import Final, cast
 
 from chainsim.processes.journal import FaultEffects, Traffic
 from chainsim.processes.local.commands import ActiveFault
 from chainsim.simulation.faults.windows import Planned, Window
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.host_base import NodeSpec
+from chainsim.simulation.network.datagrams import Network
 from chainsim.simulation.scheduler import INSTANCE_SHIFT
 from chainsim.simulation.settings import WorldSettings
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
 from consensus.declaration import Declaration
-from consensus.effects import TimerKey
+from consensus.effects import Send, TimerKey
 from consensus.messages import Message
 from consensus.types import NodeId
 from nodes.touched import Deeds
@@ -37,6 +38,13 @@ class HostStandIn(SimHost):
     deliver: Callable[[NodeId, Message, int], None]
     """The driver's delivery callback; set only if the node runs in this process."""
 
+    send: Callable[[Send], None]
+    """The driver's way to its sockets; set only if the node runs in this process."""
+
+    @property
+    def runs_here(self) -> bool:
+        return self.up
+
     def arrive(self, now_us: int, event_id: int, message: Message) -> None:
         """Delivers a message after its link delay. The event id's top bits name the sender."""
         self.deliver(self._world.hosts[event_id >> INSTANCE_SHIFT].id, message, message.wire_size)
@@ -46,6 +54,26 @@ class HostStandIn(SimHost):
 
     def pause(self, now_us: int) -> None:
         """Does nothing: the parent pauses the process with SIGSTOP."""
+
+
+class _Links(Network):
+    """The simulated links, which messages pass on their arrival in this process.
+
+    The second copy of a Byzantine validator, its *twin*, is a simulated host in that validator's
+    process, and sends through that validator's sockets.
+    """
+
+    def unicast(self, now_us: int, sender: SimHost, to: NodeId, message: Message) -> None:
+        if sender.kind == "twin" and to != sender.id:
+            cast("HostStandIn", self.hosts[sender.signs_as]).send(Send(to, message))
+        else:
+            super().unicast(now_us, sender, to, message)
+
+    def broadcast(
+        self, now_us: int, sender: SimHost, to: tuple[NodeId, ...], message: Message
+    ) -> None:
+        for name in to:
+            self.unicast(now_us, sender, name, message)
 
 
 class Conditions(World):
@@ -63,6 +91,9 @@ class Conditions(World):
         """A window's ``order`` -> the counts of its effects that the parent already has."""
         self.interpreter: Final = self.faults.interpreter
         self._primary: NodeId = ""
+
+    def _network(self, _declared: bool) -> Network:
+        return _Links(self.scheduler, self.settings, self.draws, self.recorder)
 
     def _host(self, spec: NodeSpec) -> SimHost:
         site = self.sites[spec.id] = HostStandIn(self, spec)
@@ -84,6 +115,7 @@ class Conditions(World):
                 self._active.remove(window)
                 self._ended.append(window)
                 self.interpreter.change(now_us, window)
+                self.faults.twins.review(now_us)
         for fault in new.values():
             planned = Planned(fault.order[0], fault.fault, fault.name)
             planned.windows, self._primary = fault.order[1], fault.primary
@@ -92,6 +124,7 @@ class Conditions(World):
             self._active.append(window)
             self._active.sort(key=lambda active: active.order)
             self.interpreter.change(now_us, window)
+        self.faults.twins.review(now_us)
 
     def strikes(self, site: HostStandIn, boundary: str) -> bool:
         """Whether a disk fault kills the node at this point of a write. ``boundary`` is "full"

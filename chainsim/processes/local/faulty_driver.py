@@ -19,9 +19,10 @@ from chainsim.processes.driver import Driver, Role
 from chainsim.processes.files import Flush
 from chainsim.processes.journal import DiskFaultTriggered, Journal, Synced
 from chainsim.processes.local.conditions import Conditions
+from chainsim.simulation.twin_routes import addressees, receivers
 from chainsim.support import wall_clock
 from chainsim.trace.records import Claimed, Proposed
-from consensus.effects import Claim, Effect
+from consensus.effects import Broadcast, Claim, Effect, Send
 from consensus.events import Event
 from consensus.messages import Message, Proposal
 from consensus.types import NodeId
@@ -50,7 +51,7 @@ class FaultyDriver(Driver):
         self._conditions: Final = conditions
         self._scheduled: Final = scheduled
         self._site.node, self._site.handler = role.node, role.node.handle
-        self._site.deliver = self.deliver
+        self._site.deliver, self._site.send = self.deliver, self._send_for_twin
         # Report how much of each file is synced. To imitate a power loss, the parent truncates the
         # files to these lengths.
         journal.add(Synced(self.id, self._files.flush().superblock.marks))
@@ -71,9 +72,20 @@ class FaultyDriver(Driver):
 
     def _received(self, sender: NodeId, message: Message, size: int) -> None:
         """Puts a message from a socket on its simulated link, which may delay or drop it."""
-        conditions = self._conditions
-        conditions.network.unicast(self.now_us(), conditions.sites[sender], self.id, message)
+        network, now_us = self._conditions.network, self.now_us()
+        source = self._conditions.sites[sender]
+        for name in receivers(network.twins, now_us, source, (self.id,), message):
+            network.unicast(now_us, source, name, message)
         self._scheduled()
+
+    def _send(self, effect: Send | Broadcast) -> None:
+        """Leaves out the peers of the validator's second copy, its *twin*, if it has one."""
+        if to := addressees(self._conditions.network.twins, self.now_us(), self._site, effect):
+            super()._send(Broadcast(to, effect.message))
+
+    def _send_for_twin(self, effect: Send) -> None:
+        super()._send(effect)
+        self.wake()
 
     def _claim(self, claim: Claim) -> None:
         """Traces a ``Claim``, in which the protocol code reports on its own state to the checks."""

@@ -10,12 +10,10 @@ of its messages: first the periodic STATUS messages, which matter least, and the
 
 Messages near a notable event (a view change, or a fault that begins or ends) form a second set of
 such groups, so that routine traffic doesn't crowd them out.
-
-A validator's *twin* is a second process with its key. The twin of v1 is drawn as the node v1'.
 """
 
 from bisect import bisect_right
-from collections import Counter, defaultdict, deque
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
@@ -23,10 +21,8 @@ import msgspec
 
 from chainsim.simulation.network.message_sample import MAX_FLIGHTS
 from chainsim.support.text.foreign import sanitise_text
-from chainsim.trace.records import Handled, MessageMoved, Skipped
+from chainsim.trace.records import MessageMoved, Skipped
 from consensus.declaring.external import Packet
-from consensus.effects import Broadcast, Send
-from consensus.events import Receive
 from consensus.messages import Message, Request, Status
 
 BUDGET: Final = MAX_FLIGHTS
@@ -48,9 +44,6 @@ NOT_KEPT: Final = "not recorded"
 
 DEPTH: Final = 4
 """Nesting levels of a message that are shown; deeper lists are only counted."""
-
-RECENT: Final = 512
-"""The number of messages that are remembered to tell which of two twins sent or received one."""
 
 
 class Flight(msgspec.Struct):
@@ -110,10 +103,6 @@ class MessageLog:
         """The last (view, sequence) by (type, sender, receiver)."""
         self._moments = sorted({max(0, at_us - BEFORE_US) for at_us in moments_us})
         self._last_moment = -NEAR_US
-        self._receivers: Final[set[str]] = set()
-        self._of_twins: Final[deque[tuple[str, Message]]] = deque(maxlen=RECENT)
-        """The latest messages that twins sent, as (validator, message)."""
-        self._delivered: Final[deque[tuple[Message | None, Flight]]] = deque(maxlen=RECENT)
         self._indices: dict[tuple[str, bytes, int], int] = {}
         """(type, identity, size) of a message -> its index in ``contents``."""
 
@@ -155,21 +144,6 @@ class MessageLog:
         """Marks a notable event, so that the sample keeps more of the messages just after it."""
         self._last_moment = at_us
 
-    def on_handled(self, record: Handled) -> None:
-        """Moves the messages that a twin sent or received to the twin's lane. ``MessageMoved``
-        records name only the validator, unless the twin has a machine of its own."""
-        if not record.is_twin or record.lane in self._receivers:
-            return
-        sends = (effect for effect in record.effects if isinstance(effect, Send | Broadcast))
-        self._of_twins.extend((record.node, effect.message) for effect in sends)
-        event = record.event
-        # A request reaches both processes, so it stays with the validator.
-        if isinstance(event, Receive) and not isinstance(event.message, Request):
-            for message, flight in reversed(self._delivered):
-                if message is event.message and flight.receiver == record.node:
-                    flight.receiver = record.lane
-                    break
-
     def on_message(self, record: MessageMoved) -> None:
         """Tracks the sending, delivery or loss of a message. Records must come in trace order."""
         if record.what == "sent":
@@ -184,11 +158,9 @@ class MessageLog:
         flight.ended_us = record.at_us
         if record.what == "dropped":
             flight.lost = record.cause
-        self._delivered.append((record.message, flight))
 
     def _on_sent(self, record: MessageMoved) -> None:
         self.sent[record.type] += 1
-        self._receivers.add(record.peer)
         link, slot = (record.type, record.node, record.peer), (record.view, record.sequence)
         by_slot = record.sequence and record.type != Status.TYPE and self._slots.get(link) != slot
         self._slots[link] = slot
@@ -197,13 +169,9 @@ class MessageLog:
         group.count += 1
         if number % group.every == 0:
             group.kept[record.flight] = number
-            is_twin = any(
-                message is record.message and node == record.node
-                for node, message in self._of_twins
-            )
             self.flights[record.flight] = Flight(
                 record.type,
-                f"{record.node}'" if is_twin else record.node,
+                record.node,
                 record.peer,
                 record.at_us,
                 self._intern_content(record),

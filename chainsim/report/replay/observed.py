@@ -41,7 +41,6 @@ from chainsim.support.output_files import crashed_run_note
 from chainsim.trace.recorder import UNREADABLE, Recorder, read_trace
 from chainsim.trace.records import (
     FaultChanged,
-    Handled,
     MessageMoved,
     Reached,
     Record,
@@ -53,7 +52,6 @@ from chainsim.users_protocols.external.commands import exec_flag, may_run
 from consensus.declaration import Declaration
 from consensus.declaring.lookup import is_withheld, known
 from consensus.types import Committee, Member
-from nodes.byzantine import behaviour_traits
 from scenarios.loader import resolved_toml
 from scenarios.market.committee import keyless_committee
 from scenarios.plan.newcomers import all_ledger_nodes
@@ -345,16 +343,12 @@ def _subscribe_collectors(recorder: Recorder, observed: Observed) -> None:
     def moment(record: Record) -> None:
         messages.moment(record.at_us)
 
-    # A Perfetto trace lists tasks in order, and a twin's messages are told by their order too.
-    has_twin = any(behaviour_traits(fault.behaviour).HAS_TWIN for fault in observed.summary.faults)
-    in_order = workload.keeps_slices or has_twin
+    in_order = workload.keeps_slices  # a Perfetto trace lists tasks in order
     recorder.subscribe(FaultChanged, moment)
     recorder.subscribe(Reached, moment, ["view-change-started"])
     observed.timeline.listen(recorder)
     observed.log.listen(recorder)
     recorder.subscribe(MessageMoved, messages.on_message, in_order=in_order)
-    if has_twin:
-        recorder.subscribe(Handled, messages.on_handled)
     recorder.subscribe(MessageMoved, workload.on_message, in_order=in_order)
     recorder.subscribe(Worked, workload.on_work, in_order=in_order)
     recorder.subscribe(Repeated, workload.on_repeated)

@@ -8,7 +8,7 @@ A ``Window`` is one active period of a fault, and a ``LinkRule`` its effect on o
 pair of host numbers, (sender, receiver). A rule's ``mangler`` acts only on selected messages.
 """
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from itertools import groupby, product
 from operator import itemgetter
 from typing import Final
@@ -44,7 +44,7 @@ def impairment_record(
         links.add_client_links(window, clients)
         for primitive in window.planned.primitives:
             if isinstance(primitive, Slow | SlowDisk) and primitive.factor_ppm > PPM:
-                machines.update((host.id, None) for host in window.hit(primitive.nodes))
+                machines.update((host.id, None) for host in window.at_sites(primitive.nodes))
         for rule, entries in groupby(window.links or (), itemgetter(2)):
             pairs = [(sender, receiver) for sender, receiver, _ in entries]
             links.add_blockages(window.planned.index, rule, pairs)
@@ -122,11 +122,12 @@ class _LinkEffects:
         impaired, lost = self.impaired, self.lost
         impaired.update((link, None) for link, chance in lost.items() if chance > MAX_LOSS)
         names = ["", *(host.id for host in self.world.hosts[1:])]
-        has_twins = any(host.kind == "twin" for host in self.world.hosts[1:])
+        # A twin that faults can't name is in no link of theirs.
+        has_twins = any(host.kind == "twin" and not host.shadow_of for host in self.world.hosts[1:])
 
         def named(links: Iterable[_Link]) -> tuple[tuple[str, str], ...]:
             pairs = tuple([(names[source], names[target]) for source, target in links])
-            return _between_originals(pairs, self.world.network.twins) if has_twins else pairs
+            return _between_originals(pairs, self.world) if has_twins else pairs
 
         def loss_ppm(links: Iterable[_Link]) -> int:
             chances = (lost.get(link, 0) for link in links if link not in impaired)
@@ -160,10 +161,13 @@ class _LinkEffects:
 
 
 def _between_originals(
-    links: tuple[tuple[str, str], ...], twins: Mapping[str, str]
+    links: tuple[tuple[str, str], ...], world: Cluster
 ) -> tuple[tuple[str, str], ...]:
     """Reduce affected links to those between nodes that the checks know. They see a validator and
     its *twin*, a second copy, as one node, whose link is affected only if that of each copy is."""
+    twins = {id_: id_ + TWIN for id_ in world.network.twins}
+    for validator in world.shadows:
+        del twins[validator.id]
     affected = set(links)
     kept = []
     for link in links:
@@ -215,10 +219,11 @@ def _faulty_client_links(world: Cluster, window: Window) -> Iterator[tuple[int, 
             continue
         # A client is at end 0 of the link for its requests, and at end 1 for its replies.
         ends = [end for end, kind in enumerate(_CLIENT_MESSAGES) if _acts_on(rule, kind)]
-        for link in (entry[:2] for entry in entries):
-            yield from (
-                (link[end], link, rule) for end in ends if world.hosts[link[end]].kind == "client"
-            )
+        for sender, receiver, _ in entries:
+            link = sender, receiver
+            for end in ends:
+                if world.hosts[link[end]].kind == "client":
+                    yield link[end], link, rule
 
 
 def _acts_on(rule: LinkRule, kind: type[Message]) -> bool:

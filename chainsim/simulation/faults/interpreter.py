@@ -86,7 +86,7 @@ class Interpreter:
             for host in window.hosts:
                 self._update_wrapper(now_us, window, host)
         if Freeze in kinds:
-            for host in window.hosts:
+            for host in (*window.hosts, *self._world.shadows.values()):
                 self.freeze(now_us, host)
         if window.rules or kinds & {Slow, SlowDisk}:
             self.emit_impairments(now_us)
@@ -172,6 +172,12 @@ class Interpreter:
                 ]
             for source, target, rule in window.links:
                 rules.setdefault(source, {}).setdefault(target, []).append(rule)
+        # A twin that faults can't name has the links of its validator, in both directions.
+        for validator, shadow in self._world.shadows.items():
+            for targets in rules.values():
+                if validator.instance in targets:
+                    targets[shadow.instance] = targets[validator.instance]
+            rules[shadow.instance] = dict(rules.get(validator.instance, {}))
         for host in self._world.hosts[1:]:
             links = rules.get(host.instance, {})
             host.rules = {target: tuple(several) for target, several in links.items()}
@@ -217,12 +223,13 @@ class Interpreter:
                 if side != other and (side == 0 or not primitive.one_way)
             ]
         if isinstance(primitive, Priorities):
-            sources, targets = window.hit((EVERYBODY,)), window.hit(primitive.nodes)
+            sources, targets = window.at_sites((EVERYBODY,)), window.at_sites(primitive.nodes)
         else:
-            sources, targets = window.hit(primitive.sources), window.hit(primitive.targets)  # type: ignore[attr-defined]
+            sources = window.at_sites(primitive.sources)  # type: ignore[attr-defined]
+            targets = window.at_sites(primitive.targets)  # type: ignore[attr-defined]
         pairs = list(product(sources, targets))
         if getattr(primitive, "targets", None) == BOTH_WAYS:
-            links = product(window.hit((EVERYBODY,)), repeat=2)
+            links = product(window.at_sites((EVERYBODY,)), repeat=2)
             pairs = [(one, other) for one, other in links if one in sources or other in sources]
         return [(one.instance, other.instance) for one, other in pairs if one is not other]
 
@@ -230,7 +237,8 @@ class Interpreter:
         """Map each node in a partition's groups, by instance number, to the index of its group."""
         sides: dict[int, int] = {}
         for host in self._world.hosts[1:]:
-            if (side := window.side(partition, host, host.city)) is not None:
+            side = window.side(partition, host, host.city)
+            if side is not None and host.shadow_of is None:
                 sides[host.instance] = side
         return sides
 
@@ -273,7 +281,7 @@ class Interpreter:
 
     def _set_clocks(self, now_us: int, changed: Window) -> None:
         """Update the clocks of a fault's hosts. A jump forwards may also bring timers forward."""
-        for host in changed.present:
+        for host in changed.hit(changed.planned.fault.selectors()):
             sign = 1 if changed in self._active else -1
             steps = [sign * step.by_us for step in changed.of(Step) if step.with_timers]
             host.set_clock(now_us, self._clock(host), max(0, *steps, 0))
@@ -309,7 +317,7 @@ class Interpreter:
                     elif isinstance(primitive, TornDisk):
                         host.disk.tears = window.stream(host)
                         host.disk.torn_effects = window.touched
-                    else:
+                    elif host.shadow_of is None:  # such a twin's writes trigger no fault
                         host.disk_watched = True
 
     def freeze(self, now_us: int, host: SimHost) -> None:
@@ -356,6 +364,9 @@ class Interpreter:
                     host.timers.set(now_us, key, 0)
 
     def _prepare_validator(self, window: Window, hostile: Hostile, host: SimHost) -> None:
+        if behaviour_traits(hostile.behaviour).HAS_TWIN:
+            window.disguises[host.instance] = None
+            return
         adversary = self._world.adversary
         if adversary is None:
             raise SimulationError("this world has nobody who could be hostile (World.adversary)")
@@ -368,7 +379,6 @@ class Interpreter:
             transactions=hostile.transactions,
             delay_us=hostile.delay_us,
             changes=hostile.changes,
-            named=hostile.named,
             members=tuple(h.id for h in window.hosts if h.kind == "validator"),
         )
         if isinstance(hostile, HostileInRound):
@@ -400,9 +410,12 @@ class Interpreter:
         for window in self._active:
             if not window.disguises_host(host):
                 continue
+            disguise = window.disguises[host.instance]
+            if disguise is None:
+                continue
             incarnation, wrapper = window.wrappers.get(host.instance, (0, None))
             if wrapper is None or incarnation != host.incarnation:
-                wrapper = window.disguises[host.instance](node)
+                wrapper = disguise(node)
                 window.wrappers[host.instance] = host.incarnation, wrapper
             wrapper.inner = node
             wrapper.touched = window.touched

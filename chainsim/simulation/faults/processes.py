@@ -122,10 +122,11 @@ class ProcessFaults:
 
     def rotate_key(self, now_us: int, host: SimHost) -> None:
         """Rotate the node's key and restart its process, unless a fault keeps it down."""
-        assert host.keys is not None, f"{host.id} signs no votes"
-        committee = self._world.committee()
-        is_member = committee is not None and host.id in committee
-        host.keys.rotate(committee.public_key(host.id) if committee and is_member else None)
+        if host.kind != "twin":  # a twin boots with the keys of its validator
+            assert host.keys is not None, f"{host.id} signs no votes"
+            committee = self._world.committee()
+            is_member = committee is not None and host.id in committee
+            host.keys.rotate(committee.public_key(host.id) if committee and is_member else None)
         if host.up:
             host.kill(now_us, "written")
         if not self.holds_down(host):

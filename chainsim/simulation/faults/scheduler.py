@@ -28,7 +28,7 @@ from chainsim.simulation.faults.selectors import Selection
 from chainsim.simulation.faults.stages import CUES, ActiveStage, Cues
 from chainsim.simulation.faults.standby import Standbys
 from chainsim.simulation.faults.triggers import Triggers
-from chainsim.simulation.faults.twins import NamedTwins
+from chainsim.simulation.faults.twins import Twins
 from chainsim.simulation.faults.windows import Planned, Window
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.mangling import Chooser, Picker
@@ -43,7 +43,7 @@ from consensus.types import NodeId
 from nodes.touched import Deeds
 from scenarios.faults import Fault
 from scenarios.faults.base import SENT, STAGE_ENDED, is_picked_in_run
-from scenarios.faults.byzantine import named_twins
+from scenarios.faults.byzantine import has_twins
 from scenarios.faults.network import Mangle
 from scenarios.faults.primitives import EVERYBODY, Gate, Hold, Intrude, Miscalculate, Slow, SlowDisk
 from scenarios.loading.cross_field_rules.fault_budget import is_planned_clock_fault
@@ -79,7 +79,7 @@ class FaultScheduler:
             world, self.active, self.interpreter, self.processes, self._announce
         )
         self.miscalculations: Final = Miscalculations(world)
-        self.twins: Final = NamedTwins(world, self.active)
+        self.twins: Final = Twins(world, self.active)
         self._outsiders: Final = Outsiders(world, self._announce)
         self._triggers: Final = Triggers(world)
         self._duplicates: dict[bytes, int] = {}
@@ -379,7 +379,7 @@ class FaultScheduler:
             self._stage = ActiveStage(self._world, window, self.interpreter.change, self._hasten)
         self._record(now_us, window, True)
         self.interpreter.change(now_us, window)
-        if named_twins([fault]):
+        if has_twins(fault):
             self.twins.review(now_us)
         self.processes.strike(now_us, window)
         if any(window.of(Miscalculate)):
@@ -453,7 +453,7 @@ class FaultScheduler:
         window.processes_at_end = window.processes()
         self._record(now_us, window, False)
         self.interpreter.change(now_us, window)
-        if named_twins([window.planned.fault]):
+        if has_twins(window.planned.fault):
             self.twins.review(now_us)
             self.interpreter.emit_impairments(now_us)  # the validator has lost its twin's links
         self.processes.release(now_us, window)
@@ -511,6 +511,11 @@ class FaultScheduler:
         message: Message | None = None,
     ) -> None:
         """Start or end the faults that ``event`` at ``host`` triggers."""
+        if host.shadow_of is not None:
+            # Faults know a twin without a name only by its messages, which are its validator's.
+            if event != SENT:
+                return
+            host = self._world.network.hosts[host.shadow_of]
         if self.watcher is not None:
             for fault in self.watcher(now_us, event, host, sequence, message):
                 self._inject(now_us, fault)

@@ -82,7 +82,9 @@ class Selection:
     def include(self, host: SimHost, *, by_place: bool) -> list[str]:
         """Add a host that has just joined to the selectors that name it, and return those
         selectors. With ``by_place``, also add it to the selectors of its city and of all nodes."""
-        changed = []
+        changed: list[str] = []
+        if host.shadow_of is not None:  # no selector matches it; see ``Window.hit``
+            return changed
         for selector, hosts in self._known.items():
             is_named = self.newcomer(selector) == host.id
             if is_named or (by_place and selector in (EVERYBODY, f"city:{host.city}")):
@@ -119,7 +121,7 @@ class Selection:
     def _resolve(self, selector: str) -> tuple[SimHost, ...]:
         world = self._world
         if selector == EVERYBODY:
-            return tuple(world.hosts[1:])
+            return tuple([host for host in world.hosts[1:] if host.shadow_of is None])
         if selector == "primary":
             return (world.primary(),)
         kind, _, value = selector.partition(":")
@@ -132,7 +134,7 @@ class Selection:
             return tuple(host for host in world.validators if host.role == value)
         if kind == "city" and value:
             # The monitor stands for any user, so no city's trouble is its own.
-            in_city = (host for host in world.hosts[1:] if host.city == value)
+            in_city = (host for host in self._resolve(EVERYBODY) if host.city == value)
             return tuple(host for host in in_city if host.is_in_city and host.id != MONITOR)
         newcomer = self.newcomer(selector)
         if newcomer is not None and newcomer not in world.joined:

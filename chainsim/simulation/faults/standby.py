@@ -103,9 +103,13 @@ class Standbys:
     def _move(self, now_us: int, host: SimHost) -> None:
         world = self._world
         self._announce(now_us)
-        if host.up:
-            host.kill(now_us, "synced")
-        host.city, host.spare_city = host.spare_city, host.city
+        # A validator's twin moves with it, unless faults can name that twin.
+        copies = [host, world.shadows[host]] if host in world.shadows else [host]
+        new_city, host.spare_city = host.spare_city, host.city
+        for copy in copies:
+            if copy.up:
+                copy.kill(now_us, "synced")
+            copy.city = new_city
         world.network.relocated()
         faults = []
         for window in self._active:
@@ -114,7 +118,8 @@ class Standbys:
                 faults.append(window.planned.index)
         world.recorder.record(Moved(now_us, host.id, host.city, tuple(faults)))
         self._interpreter.moved(now_us, host)
-        host.boot(now_us)
+        for copy in copies:
+            copy.boot(now_us)
 
     def _is_site_unavailable(self, host: SimHost) -> bool:
         """Whether a fault keeps the host's present site down, paused or cut off."""

@@ -4,7 +4,8 @@ A fault consists of *primitives* (basic actions, such as cutting a link), and na
 *selectors* such as ``primary``. A *host* is the simulated machine of a node; its ``instance`` is
 its index, and its ``incarnation`` changes whenever its process starts or ends. A *site* is a host
 in one city. A host with a standby has two sites, and can move between them. A *stage* is a fault
-that closes links as the protocol proceeds, with ``Gate`` primitives.
+that closes links as the protocol proceeds, with ``Gate`` primitives. A *shadow* is the host of a
+validator's second copy (its twin) that faults can't name; it is hit whenever that validator is.
 
 Each window tallies its effects in ``touched``, so that the summary can say what the fault did, or
 why it did nothing (the texts in ``idle``).
@@ -20,6 +21,7 @@ from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.faults import idle
 from chainsim.simulation.faults.selectors import Selection
 from chainsim.simulation.host import SimHost
+from chainsim.simulation.host_base import RUN_REPLICAS
 from chainsim.simulation.links import LinkRule, chance
 from chainsim.simulation.mangling import Clogged, Flapping, Holding, Mangler, Picker, Ranks
 from chainsim.trace.records import FaultTouched
@@ -91,6 +93,7 @@ class Window:
     """
 
     def __init__(self, planned: Planned, world: Cluster, now_us: int) -> None:
+        self._world = world
         self.planned: Final = planned
         self.began_us: Final = now_us
         self.ends_us: int | None = None
@@ -138,14 +141,14 @@ class Window:
         """Whether idle time may be skipped while this fault is active."""
         self.struck = False
         """Whether this ``power-loss`` fault has already cut the power."""
-        self.disguises: Final[dict[int, Disguise]] = {}
-        """Host index -> the factory of the wrapper that makes its node Byzantine."""
+        self.disguises: Final[dict[int, Disguise | None]] = {}
+        """Host index -> the factory of the wrapper that makes its node Byzantine; None for a
+        validator that is Byzantine only by having a twin."""
         self.wrappers: Final[dict[int, tuple[int, HostileNode]]] = {}
         """Host index -> (incarnation of its process, the wrapper that makes it Byzantine)."""
         self._stopped: Final[set[int]] = set()
         self.emitted: FaultTouched | None = None
         """The last emitted record of the fault's effects."""
-        self._world = world
         self._streams: Final[list[tuple[str, Stream]]] = []
 
     def of[P: Primitive](self, kind: type[P]) -> Iterator[P]:
@@ -170,6 +173,13 @@ class Window:
         return count
 
     def hit(self, selectors: Iterable[str]) -> tuple[SimHost, ...]:
+        """The hosts that ``at_sites`` finds, and then their shadows."""
+        hosts = self.at_sites(selectors)
+        if shadows := self._world.shadows:
+            return (*hosts, *[shadows[host] for host in hosts if host in shadows])
+        return hosts
+
+    def at_sites(self, selectors: Iterable[str]) -> tuple[SimHost, ...]:
         """The hosts that are at a site which ``selectors`` matched when the fault began."""
         if not self._has_moves:
             return self.selection.hosts(tuple(selectors))
@@ -183,17 +193,20 @@ class Window:
         return tuple(by_instance[instance] for instance in sorted(by_instance))
 
     def ids(self, selectors: tuple[str, ...]) -> tuple[NodeId, ...]:
-        """The ids of the hosts that ``hit`` finds, and of the named validators yet to start."""
-        return (*(host.id for host in self.hit(selectors)), *self.selection.awaited(selectors))
+        """The ids of the hosts that ``selectors`` match, and of named validators yet to start."""
+        hosts = self.at_sites(selectors)
+        return (*(host.id for host in hosts), *self.selection.awaited(selectors))
 
     @property
     def present(self) -> tuple[SimHost, ...]:
         """The hosts that are at one of the fault's sites now."""
-        return self.hit(self._selectors) if self._has_moves else self.hosts
+        return self.at_sites(self._selectors) if self._has_moves else self.hosts
 
     def holds_down(self, host: SimHost) -> bool:
         """Whether the fault keeps a host down at its present site."""
-        return host.instance in self.held_down and (not self._has_moves or host in self.present)
+        if host.instance not in self.held_down:
+            return False
+        return not self._has_moves or host in self.hit(self._selectors)
 
     def disguises_host(self, host: SimHost) -> bool:
         """Whether the fault makes a host Byzantine at its present site."""
@@ -225,8 +238,8 @@ class Window:
             self.touched.nodes[host.id] = Deeds(host.id)
         for action, rule in self.rules:
             if isinstance(action, Priorities) and rule.ranks and host in self.hit(action.nodes):
-                rule.ranks.order.append(host.instance)  # it starts with the lowest rank
-        if not any(self.of(Gate)):
+                rule.ranks.add(host.instance)
+        if host.shadow_of is None and not any(self.of(Gate)):  # a shadow has its validator's links
             self.links = None
 
     def _sites_of(self, selector: str) -> frozenset[tuple[SimHost, str]]:
@@ -251,7 +264,7 @@ class Window:
             if any((host, city) in self._sites_of(name) for name in group):
                 return number
         is_spare = city != self._first_cities.get(host, city)
-        if host.kind not in ("validator", "twin"):
+        if host.kind not in RUN_REPLICAS:
             party_node = self._world.network.hosts.get(host.house)
             if party_node is None or party_node is host:  # its party has no node, or none yet
                 return None
@@ -284,7 +297,7 @@ class Window:
 
     def stops(self, host: SimHost) -> None:
         """Add ``host`` to the fault's tally of stopped nodes, at most once."""
-        if host.instance not in self._stopped:
+        if host.instance not in self._stopped and host.shadow_of is None:
             self._stopped.add(host.instance)
             self.touched.add(STOPPED)
 

@@ -43,11 +43,11 @@ from chainsim.simulation.scheduler import (
 )
 from chainsim.simulation.send_queue import BUFFER_NS, COALESCED
 from chainsim.simulation.settings import WorldSettings
+from chainsim.simulation.twin_routes import Split
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Lost, MessageMoved
 from consensus.messages import Message, Reply, Request
 from consensus.types import NodeId
-from nodes.entry import AddressedRequest
 from scenarios.support.rng import PPM
 
 PLAN_LIMIT: Final = 256
@@ -76,8 +76,8 @@ class Network:
         """The hosts by every name that a ``Send`` may use: node ids and parties."""
         self.operator_clients: dict[str, NodeId] = {}
         """Party -> its client, if its name is also a validator's. Replies belong to the client."""
-        self.twins: dict[NodeId, str] = {}
-        """Validator -> the name of its *twin*, while a second copy of it has a host of its own."""
+        self.twins: dict[NodeId, Split] = {}
+        """Validator -> the division of its peers, while a second copy of it, its *twin*, runs."""
         self.transmission = Transmission(scheduler.heap, settings, draws_, self.drop)
         self._always_slow_path = self.transmission.everywhere
         self.gates: Gates | None = None
@@ -111,23 +111,6 @@ class Network:
         """Called with (sender, receiver, message type, since, until) after a TCP window stall."""
 
     # Sending
-
-    def receivers(
-        self, sender: SimHost, to: tuple[NodeId, ...], message: Message
-    ) -> tuple[str, ...]:
-        """The hosts that get a message for ``to``: a validator's name stands for its twin too."""
-        # A reply is for a party, and a request with its own entry node is for just that copy.
-        if isinstance(message, Reply | AddressedRequest):
-            return to
-        names = []
-        for name in to:
-            if name not in self.twins:
-                names.append(name)
-            elif sender.kind != "client" and name == sender.signs_as:
-                names.append(sender.id)  # each copy's messages to itself stay with it
-            else:
-                names += name, self.twins[name]
-        return tuple(names)
 
     def broadcast(
         self, now_us: int, sender: SimHost, to: tuple[NodeId, ...], message: Message

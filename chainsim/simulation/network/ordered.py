@@ -41,6 +41,7 @@ from typing import ClassVar, Final
 
 from chainsim.simulation.draws import ATTEMPT_SHIFT, Draws, Key
 from chainsim.simulation.host import SimHost
+from chainsim.simulation.host_base import RUN_REPLICAS
 from chainsim.simulation.links import LinkRule, Target
 from chainsim.simulation.mangling import Claims
 from chainsim.simulation.network import timing
@@ -110,9 +111,9 @@ class OrderedNetwork(Network):
         if not host.up or now_us:
             for pair, side in self._pairs[host.instance].values():
                 self._connections.crashed(now_us, pair, side)
-        if host.up and self._reports and host.kind == "validator":
+        if host.up and self._reports and host.kind in RUN_REPLICAS:
             for peer in self.hosts.values():
-                if peer.kind == "validator" and peer is not host:
+                if peer.kind in RUN_REPLICAS and peer.signs_as != host.signs_as:
                     self._connections.redial(now_us, *self._pair(host, peer))
 
     def rules_changed(self, now_us: int) -> None:
@@ -150,7 +151,7 @@ class OrderedNetwork(Network):
         pair_and_side = self._pairs[host.instance].get(peer.instance)
         if pair_and_side is None:
             one, other = sorted((host, peer), key=lambda end: end.instance)
-            reported = self._reports and one.kind == other.kind == "validator"
+            reported = self._reports and one.kind in RUN_REPLICAS and other.kind in RUN_REPLICAS
             pair = Pair(self._routes(one, other), reported)
             self._pairs[one.instance][other.instance] = pair, 0
             self._pairs[other.instance][one.instance] = pair, 1

@@ -38,6 +38,7 @@ from consensus.declaring.external import Packet
 from consensus.effects import Milestone
 from consensus.events import Receive
 from consensus.messages import Message, Reply, Request
+from consensus.types import original_of
 
 MAX_SIZE: Final = 1 << 24
 """The maximum size of a timeline: the characters of its texts, plus ``ITEM_SIZE`` for each item."""
@@ -134,11 +135,11 @@ class Collector:
     def _on_handled(self, record: Handled) -> None:
         if self.timeline.is_cut:
             return
-        event, node = record.event, record.node
+        event, lane = record.event, record.lane
         message = event.message if isinstance(event, Receive) else None
         arrival = None
         if message is not None and not isinstance(message, Request):
-            arrival = _find(self._arrived[node], message)
+            arrival = _find(self._arrived[lane], message)
         sends = [send for effect in record.effects for send in steps.sends_of(effect)]
         if record.exchanges is not None:
             self._on_exchanges(record, arrival, sends)
@@ -147,20 +148,20 @@ class Collector:
             items = [item for item in effects if item.peer]
             if isinstance(message, Request) and not effects:
                 return
-            step = self._add(record.at_us, record.lane, steps.item_of_event(event), effects)
-            self._last[node] = step
+            step = self._add(record.at_us, lane, steps.item_of_event(event), effects)
+            self._last[lane] = step
             if arrival is not None:
                 step.cause, step.event.peer = arrival[0].number, arrival[0].lane
                 step.event.fate = _arrival_status(arrival)
             for (to, sent), item in zip(sends, items, strict=True):
                 item.fate = UNSENT
-                self._leaving[node, to].append((_identity(sent), (step, item)))
+                self._leaving[lane, to].append((_identity(sent), (step, item)))
             for effect in record.effects:
                 if isinstance(effect, Milestone):
                     what = steps.MILESTONE_ITEMS.get(effect.event, effect.event)
                     self._untraced[step.lane, what, effect.sequence] = step
             if step.has("write"):
-                self._awaited[record.lane, "write"].append((step, step.event))
+                self._awaited[lane, "write"].append((step, step.event))
 
     def _on_exchanges(
         self, record: Handled, arrival: Sending | None, sends: list[tuple[str, Message]]
@@ -175,7 +176,7 @@ class Collector:
             heading, *items = (steps.item_of_line(line, node) for line in lines)
             logged = [Item("stderr", line) for line in stderr.splitlines()]
             step = self._add(record.at_us, lane, heading, logged + items)
-            self._last[node] = step
+            self._last[lane] = step
             self._find_cause(step, node, arrival)
             self._deferring[lane].extend([step] * (deferred or 0))
             for effect, sending in zip(answer, self._attribute_effects(step, items), strict=True):
@@ -188,7 +189,8 @@ class Collector:
                 elif isinstance(effect, wire.Send):
                     item.fate = UNSENT
                     if packet is not None:
-                        self._leaving[node, effect.to].append((_identity(packet), sending))
+                        leaving = self._leaving[lane, original_of(effect.to)]
+                        leaving.append((_identity(packet), sending))
 
     def _find_cause(self, step: TimelineStep, node: str, arrival: Sending | None) -> None:
         """Link an external protocol's step to the one that sent its message or began its sync."""
@@ -234,13 +236,23 @@ class Collector:
         elif record.what == "dropped":
             if sending := self._flights.get(record.flight):
                 sending[1].fate = f"{sending[1].fate}, lost: {record.cause}".removeprefix(", ")
-        elif (sending := _find(self._leaving[node, record.peer], message, UNSENT)) is not None:
+        elif (sending := self._sending_of(record, message)) is not None:
             sending[1].fate, self._flights[record.flight] = "", sending
             _note_traced(sending[0], record.at_us)
         elif node in self._last:
             item = steps.item_of_message("send", record.peer, message, is_node=self._is_node)
             item.fate, self._flights[record.flight] = ALTERED, (self._last[node], item)
             self._last[node].effects.append(item)
+
+    def _sending_of(self, record: MessageMoved, message: Message) -> Sending | None:
+        """Find the send that put a message on the network. A validator and its second copy, its
+        twin, have one name, so one send may go to both."""
+        receiver = original_of(record.peer)
+        leaving = self._leaving[record.node, receiver]
+        sending = _find(leaving, message, UNSENT)
+        if sending is None and receiver != record.peer:
+            return _find(leaving, message)
+        return sending
 
 
 def _new_waiting_queue() -> Waiting:

@@ -61,8 +61,8 @@ class View:
     - ``→ at 0.06:``: A Python ``Node`` waited for its disk, so the responses from here on came at
       the time shown.
     - ``(copy to v2 lost: partition)``: The network dropped the message, for this reason.
-    - ``(not sent)``: A crash or a Byzantine behaviour suppressed the message, or this twin isn't
-      connected to the receiver.
+    - ``(not sent)``: A crash or a Byzantine behaviour suppressed the message, or a twin isn't
+      connected to this peer.
     - ``(altered)``: The attacker changed or added this message.
     - ``election (238 ms from 20.445998)``: A timer of 238 ms that was set at 20.445998 s.
     - ``(sent at …)``: The message was under way for more than 50 ms.

@@ -5,7 +5,7 @@ from nodes.byzantine.sampling import Sampling
 
 
 class RunTwins(Behaviour):
-    """Alters no message. The wrapper ``Twins`` runs both copies, and routes their messages."""
+    """Alters no message. The simulator runs the second copy, and routes the messages of both."""
 
     NAME = "twins"
     DEED = "ran as two copies with the same key"

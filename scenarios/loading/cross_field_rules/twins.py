@@ -7,7 +7,6 @@ that starts it has ``named = true``.
 from collections.abc import Iterator
 
 from consensus.types import original_of
-from scenarios.derived_facts import protocol_declaration
 from scenarios.errors import ScenarioError, quoted
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault, named_twins
@@ -37,18 +36,13 @@ def missing_twin_problem(scenario: Scenario, name: str) -> str:
 
 
 def twin_problems(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report twins that the protocol can't have, and faults that can't act on a twin."""
+    """Report faults that can't act on a twin."""
     twins = twins_of(scenario)
     if not twins:
         return
     for path, fault in entries("faults", scenario.faults, Fault):
         if not is_fully_converted(fault):
             continue
-        if named_twins([fault]) and protocol_declaration(scenario).links == "ordered":
-            problem = (
-                "this protocol keeps one connection to each peer, so it can't reach two copies"
-            )
-            yield ScenarioError(path, f"{problem}; use the behaviour twins without `named`")
         if isinstance(fault, ByzantineFault | Diverge | Stage):
             for place, name in fault_selectors(scenario):
                 if name in twins and place.startswith(f"{path}.") and ".when." not in place:

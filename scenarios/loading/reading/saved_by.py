@@ -19,6 +19,9 @@ _UNORDERED_RELEASES: Final = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
 _DIVERGED_RELEASES: Final = re.compile(r"0\.(9|1[0-57])\.")
 """The later releases whose finds may not repeat. They chose other cash accounts, timed changes of
 validators differently, or failed a variant of a protocol for a harmless omission."""
+_DISKLESS_TWIN_RELEASES: Final = re.compile(r"0\.(1?[0-9]|20)\.")
+"""The releases up to 0.20.0, in which a twin (a validator's second copy) had no disk unless it was
+``named``, and the messages of all runs with twins were timed differently."""
 _EVEN_RELEASES: Final = re.compile(r"0\.1?[0-9]\.")
 """The releases up to 0.19.0, in which a load arrived evenly unless it stated ``arrivals``."""
 STEADY_KINDS: Final = ("requests", "transfers", "dvp", "trades")
@@ -59,9 +62,15 @@ def with_release_header(text: str, release: str) -> str:
     return f"# Violated checks, version {release}.\n{text}"
 
 
-def repeats_finds_of(release: str) -> bool:
+def repeats_finds_of(release: str, *, has_twins: bool) -> bool:
     """Whether a find of ``release`` still fails in this release, as long as its bug remains."""
-    return not (re.match(r"0\.[0-8]\.", release) or _DIVERGED_RELEASES.match(release))
+    return not (re.match(r"0\.[0-8]\.", release) or _has_diverged(release, has_twins=has_twins))
+
+
+def _has_diverged(release: str, *, has_twins: bool) -> bool:
+    if has_twins and _DISKLESS_TWIN_RELEASES.match(release):
+        return True
+    return bool(_DIVERGED_RELEASES.match(release))
 
 
 def names_release(text: str, path: Path) -> bool:
@@ -110,7 +119,8 @@ def migrate_saved_file(document: dict[str, Any], text: str, path: Path) -> list[
             expect["refusals"] = "ignore"
     if stated := document.pop("as_release", None):
         return [f"as_release = {quoted(str(stated))} has no effect, {_MAY_NOT_REPEAT}"]
-    if _DIVERGED_RELEASES.match(release) and (header or _has_violation(summary)):
+    has_twins = any(fault.get("behaviour") == "twins" for fault in tables(document, "faults"))
+    if _has_diverged(release, has_twins=has_twins) and (header or _has_violation(summary)):
         return [f"release {release} saved this file and ran it differently, {_MAY_NOT_REPEAT}"]
     return []
 

@@ -46,7 +46,7 @@ def sample() -> list[Scenario]:
 
 
 def test_every_kind_of_node_is_hit_by_faults_in_a_tenth_of_the_seeds() -> None:
-    # The host of a named twin is itself a fault. Sweeps draw twins within one host instead.
+    # The twins that sweeps draw have no names, and share the faults of their validators.
     kinds = set(get_args(Kind)) - {"twin"}
     assert {kind for kind, _ in NAMES} == kinds, "a kind of node has no generator"
     assert sorted(NAMES.values()) == sorted(NODE_KINDS)

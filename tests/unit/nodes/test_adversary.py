@@ -16,7 +16,6 @@ from nodes.byzantine import (
     Behaviour,
     Byzantine,
     Options,
-    Twins,
 )
 from nodes.validator import Validator
 from scenarios.loader import load_text
@@ -154,13 +153,8 @@ def public(keys: tuple[Signer, ...]) -> list[bytes]:
 
 def test_twin_copy_gets_all_keys_of_the_original_validator() -> None:
     simulation = build(load_text(BASE.format(n=4)))
-    made = simulation.world.adversary
-    assert made is not None
     simulation.nodes.key_rings["v2"].rotate(None)
-    host = simulation.world.network.hosts["v2"]
-    adversary = made("v2", "twins", Options(), Stream(1, "x"))(host.factory())
-    assert isinstance(adversary, Twins)
-    clone = adversary._second
+    clone = simulation.world.faults.twins.spec_of("v2").factory()
     assert isinstance(clone, Validator)
     assert public(clone._responder.signers) == public(simulation.nodes.key_rings["v2"].held)
     assert len(clone._responder.signers) == 2

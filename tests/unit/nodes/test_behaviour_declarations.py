@@ -9,14 +9,14 @@ import pytest
 from chainsim.dashboard.actions.live_faults import LIVE_BEHAVIOURS
 from chainsim.explore.generate.model import hostile_in
 from chainsim.runs.build import build
-from nodes.byzantine import BEHAVIOURS, behaviours, twins
+from nodes.byzantine import BEHAVIOURS, behaviours
 from nodes.byzantine.coalition import Coalition
 from nodes.byzantine.forging import alteration_plan
 from scenarios.errors import ScenarioErrors
 from scenarios.faults.byzantine import ALTER, ONE_FIELD, STALL, ByzantineFault
 from scenarios.loader import load_text
 
-HELPERS = {"veto": (Coalition,), "twins": [twins], "alter-messages": [alteration_plan]}
+HELPERS = {"veto": (Coalition,), "alter-messages": [alteration_plan]}
 """The modules that read options on a behaviour's behalf."""
 RELEASED_MENU = """
     accomplice bad-block-time bogus-checkpoint bogus-new-view bogus-state bogus-view-change censor
@@ -62,7 +62,8 @@ def test_a_behaviour_can_be_added_to_the_registry(monkeypatch):
     assert BEHAVIOURS.get("mine") is dict(BEHAVIOURS)["silent"]
 
 
-@pytest.mark.parametrize("name", BEHAVIOURS)
+# The simulator, not a behaviour, reads the options of twins.
+@pytest.mark.parametrize("name", [name for name in BEHAVIOURS if name != "twins"])
 def test_a_behaviour_declares_exactly_the_options_that_its_code_reads(name):
     kind = BEHAVIOURS[name]
     code = "".join(map(inspect.getsource, [inspect.getmodule(kind), *HELPERS.get(name, ())]))

@@ -1,16 +1,14 @@
-"""Byzantine behaviours that act per view: twins and mutate-round."""
+"""The Byzantine behaviour that acts per view: mutate-round."""
 
 from typing import Any
 
 import pytest
 
 from consensus.crypto import FastScheme
-from consensus.effects import Broadcast, Effect, Send
+from consensus.effects import Broadcast, Send
 from consensus.encoding import digest_of
-from consensus.events import Boot, Event, Receive
 from consensus.messages import (
     Batch,
-    Checkpoint,
     Commit,
     Message,
     NewView,
@@ -21,7 +19,7 @@ from consensus.messages import (
     signed,
 )
 from consensus.types import Committee, Member
-from nodes.byzantine import Attacker, Options, Twins
+from nodes.byzantine import Attacker, Options
 from nodes.byzantine.behaviours import bogus_view_change
 from nodes.byzantine.behaviours.bogus_new_view import MAX_REMEMBERED, BogusNewView
 from nodes.byzantine.behaviours.mutate_round import DROPPED, MUTABLE, MutateRound
@@ -46,67 +44,6 @@ def attacker(**options: Any) -> Attacker:
 
 def vote(view: int, sender: str = "v0", kind: type[Any] = Prepare) -> Any:
     return signed(kind(b"chain", 0, sender, view, 7, b"d" * 32), KEYS[sender])
-
-
-class Copy:
-    """A stub node that records received messages and returns fixed effects."""
-
-    id = "v0"
-
-    def __init__(self, says: list[Effect]) -> None:
-        self.heard: list[Message] = []
-        self.says = says
-
-    def handle(self, event: Event) -> list[Effect]:
-        if isinstance(event, Receive):
-            self.heard.append(event.message)
-        return self.says
-
-
-# twins
-
-
-def twins(*groups: tuple[str, ...], says: list[Effect] | None = None) -> tuple[Twins, Copy, Copy]:
-    first, second = Copy(says or []), Copy([])
-    pair = Twins(first, second, attacker(groups=groups))
-    pair.handle(Boot(0))
-    return pair, first, second
-
-
-def test_twins_route_a_message_by_the_groups_of_its_view() -> None:
-    pair, first, second = twins(("v1",), ("v2", "v3"), ("v2",), ("v1", "v2"))
-    for view, sender in ((0, "v1"), (0, "v2"), (1, "v1"), (1, "v2"), (1, "v3"), (9, "v1")):
-        pair.handle(Receive(1, vote(view, sender)))
-    told = [[(m.view, m.sender) for m in copy.heard] for copy in (first, second)]  # type: ignore[attr-defined]
-    assert told[0] == [(0, "v1"), (1, "v2")]
-    # v2 is with both in view 1, v3 with none; the last pair is for all later views.
-    assert told[1] == [(0, "v2"), (1, "v1"), (1, "v2"), (9, "v1")]
-
-
-def test_twins_route_a_message_without_a_view_by_the_highest_view_seen() -> None:
-    pair, first, second = twins(("v1",), ("v2",), ("v2",), ("v1",))
-    checkpoint = signed(Checkpoint(b"chain", 0, "v1", 4, b"d" * 32), KEYS["v1"])
-    pair.handle(Receive(1, checkpoint))
-    pair.handle(Receive(2, vote(1, "v2")))
-    pair.handle(Receive(3, vote(0, "v1")))  # a late one: no way back
-    pair.handle(Receive(4, checkpoint))
-    assert [type(m) for m in first.heard] == [Checkpoint, Prepare, Prepare]
-    assert [type(m) for m in second.heard] == [Checkpoint]
-
-
-def test_twin_copy_sends_only_to_its_group_for_the_messages_view() -> None:
-    says: list[Effect] = [
-        Broadcast(OTHERS, vote(0)),
-        Broadcast(OTHERS, vote(1)),
-        Send("c", vote(1)),
-    ]
-    pair, _, _ = twins(("v1",), ("v2", "v3"), ("v2",), ("v1",), says=says)
-    done = pair.handle(Receive(1, vote(0, "v1")))
-    assert [(e.to, e.message.view) for e in done if isinstance(e, Send)] == [  # type: ignore[attr-defined]
-        ("v1", 0),
-        ("v2", 1),
-        ("c", 1),
-    ]
 
 
 # mutate-round

@@ -296,7 +296,6 @@ def test_twins_act_once_both_copies_run_even_if_the_seed_gives_one_no_peer() -> 
     c = cluster(seed=1)
     c.run_for("100ms")
     c.byzantine("r0", "twins")
-    assert len(overlooked(c)) == 1
     c.submit("a")
     assert (c.check().faults[0].touched, overlooked(c)) == ({}, [])
 

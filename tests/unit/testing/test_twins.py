@@ -194,7 +194,6 @@ def test_a_twin_ends_with_its_fault_even_if_a_crash_of_it_ends_later():
         (lambda c: c.twin("random:1"), "need the id"),
         (lambda c: c.twin("r1", groups=[["r2"], ["r3"]]), "with a partition"),
         (lambda c: c.fault("diverge", node="r0'"), "can't tell a twin"),
-        (lambda c: cluster(protocol="raft").twin("r0"), "one connection to each peer"),
     ],
 )
 def test_a_wrong_use_of_twins_is_refused(call, message):
