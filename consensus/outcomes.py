@@ -55,6 +55,9 @@ class Reason(_CheckedName):
 
     ACCEPTED = "accepted", Outcome.ACCEPTED
     """The receiver counted, stored or answered it."""
+    UNVERIFIED = "unverified", Outcome.ACCEPTED
+    """It was used without a check of its own signature: its content proves itself, it asks for
+    public data, or it was only passed on."""
 
     FUTURE_VIEW = "future-view", Outcome.KEPT
     """Its view has not begun."""
@@ -77,6 +80,8 @@ class Reason(_CheckedName):
     """Its height is decided (under PBFT's agreement: stable)."""
     OLD_EPOCH = "old-epoch", Outcome.IGNORED
     """Its epoch is over."""
+    ALREADY_EXECUTED = "already-executed", Outcome.IGNORED
+    """A request's number is used. Its client may get the reply again."""
     SUPERSEDED = "superseded", Outcome.IGNORED
     """The receiver has a later one."""
     OWN_MESSAGE = "own-message", Outcome.IGNORED
@@ -85,6 +90,8 @@ class Reason(_CheckedName):
     """It answers no open question."""
     UNANSWERED = "unanswered", Outcome.IGNORED
     """The receiver has no answer to this query, or none for this sender."""
+    VOTE_DENIED = "vote-denied", Outcome.IGNORED
+    """Raft: a reply grants no vote."""
     HALTED = "halted", Outcome.IGNORED
     """The receiver has halted."""
     DROPPED_BY_HOOK = "dropped-by-hook", Outcome.IGNORED
@@ -195,6 +202,11 @@ class Reason(_CheckedName):
 
 
 REFUSALS: Final = frozenset(reason for reason in Reason if reason.outcome is Outcome.REFUSED)
+_ORDER: Final = list(Reason)
+PROOF_FLAWS: Final = tuple(
+    _ORDER[_ORDER.index(Reason.MISSING_JUSTIFICATION) : _ORDER.index(Reason.BADLY_SIGNED_VOTE) + 1]
+)
+"""The flaws of justifications and certificates, which are declared in one run above."""
 
 
 class OutcomeObserver(Protocol):
@@ -202,6 +214,9 @@ class OutcomeObserver(Protocol):
 
     def on_received(self, message: Message, handled: Message, reason: Reason | None) -> None:
         """A message has arrived. ``handled`` is that message, or a hook's copy of it."""
+
+    def on_unwrapped(self, message: Message, inner: Message) -> None:
+        """The outcome of ``message`` will be that of the ``inner`` one, which it carries."""
 
     def on_resumed(self, message: Message, handled: Message, reason: Reason | None) -> None:
         """The replica has returned to a message that it had kept."""

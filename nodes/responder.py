@@ -17,6 +17,7 @@ from consensus.crypto import Signer
 from consensus.effects import Broadcast, Compute, Effect, Send
 from consensus.limits import request_is_bounded
 from consensus.messages import FetchProof, Message, Reply, Request, StateProof, rewritten, signed
+from consensus.outcomes import Reason
 from consensus.protocol import Environment, FullProtocol
 from consensus.settings import UNCHANGED
 from consensus.types import Digest, NodeId, Sequence
@@ -30,6 +31,9 @@ from nodes.proof_server import QUESTIONS, ProofServer
 
 PROOFS_PER_PARTY: Final = 4
 """Maximum distinct signed FETCH-PROOFs answered per party and half status interval."""
+
+Response = tuple[Reason, list[Effect]]
+"""The outcome of a message, and the effects that answer it."""
 
 
 class Responder:
@@ -70,14 +74,14 @@ class Responder:
         self._announced = UNCHANGED
         self._told = 0
         """The number of clients to which the settings ``_announced`` have been sent."""
-        self.table: Final[dict[type[Message], Callable[[Any, int], list[Effect] | None]]] = {
+        self.table: Final[dict[type[Message], Callable[[Any, int], Response | None]]] = {
             Request: self._answer_again,
             FetchProof: self._prove_committees,
             **dict.fromkeys(QUESTIONS, self._answer_with_proof),
         }
         """Handlers of (message, local time) by type; a None result defers to the replica."""
 
-    def _answer_again(self, request: Request, _now_us: int) -> list[Effect] | None:
+    def _answer_again(self, request: Request, _now_us: int) -> Response | None:
         """Resend the cached reply to an executed request, or ``PASSED`` if the request is too old
         for the cache (rule 30). Return None for a new request.
 
@@ -91,51 +95,58 @@ class Responder:
             if not self._ledger.has_passed(request.sender, request.number):
                 return None
             result = PASSED
-        if request.chain != self._chain or not request_is_bounded(request):
-            return []
+        if request.chain != self._chain:
+            return Reason.WRONG_CHAIN, []
+        if not request_is_bounded(request):
+            return Reason.MALFORMED, []
         if not self._customers.answers(request.sender):
-            return []
+            return Reason.ALREADY_EXECUTED, []
         earlier_reply = self._replies.get(request.digest)
         if (
             earlier_reply
             and earlier_reply.result == result
             and earlier_reply.epoch == self._replica.committee.epoch
         ):
-            return [Send(request.sender, self._apply_reply_hook(earlier_reply))]
+            reply = self._apply_reply_hook(earlier_reply)
+            return Reason.ALREADY_EXECUTED, [Send(request.sender, reply)]
         payload = request.signing_bytes
         if not self._verify(request.public_key, payload, request.signature):
             self._reject("bad-signature")
-            return [Compute(verifications=1)]
-        return [*self.replies((request,), (result,)), Compute(signatures=1, verifications=1)]
+            return Reason.FORGED_REQUEST, [Compute(verifications=1)]
+        cost = Compute(signatures=1, verifications=1)
+        return Reason.ALREADY_EXECUTED, [*self.replies((request,), (result,)), cost]
 
-    def _prove_committees(self, question: FetchProof, now_us: int) -> list[Effect]:
+    def _prove_committees(self, question: FetchProof, now_us: int) -> Response:
         """Answer a party's or observer's FETCH-PROOF with the chain of committees (rule 29)."""
         party = self._ledger.get(PARTY, question.sender)
         if question.chain != self._chain:
-            return []
+            return Reason.WRONG_CHAIN, []
         to, verifications = question.reply_to, 1
         # An unsigned query must name a configured observer, and the answer goes only to that
         # observer, whatever ``reply_to`` says.
         if not question.signature:
             if not self.proofs.may_ask(question, now_us):
-                return []
+                return Reason.UNANSWERED, []
             to, verifications = question.sender, 0
         elif party is None:
-            return []
+            return Reason.UNANSWERED, []
         elif not self._verify(party.public_key, question.signing_bytes, question.signature):
-            return [Compute(verifications=1)]
+            return Reason.BAD_SIGNATURE, [Compute(verifications=1)]
         query_key = (question.epoch, to)
         limit = PROOFS_PER_PARTY
         if question.signature and not self._proven.allow(question.sender, query_key, now_us, limit):
-            return [Compute(verifications=verifications)]
+            return Reason.RATE_LIMITED, [Compute(verifications=verifications)]
         states = self._replica.states_since(question.epoch)
         if not states:
-            return [Compute(verifications=verifications)] if verifications else []
+            return Reason.UNANSWERED, [
+                Compute(verifications=verifications)
+            ] if verifications else []
         if not question.signature:
             self.proofs.leases.grant(to, states[-1].sequence, now_us)
         proof = StateProof(self._chain, self._replica.committee.epoch, self._id, states)
         cost = Compute(signatures=1, verifications=verifications)
-        return [Send(to, self.signed(proof)), cost]
+        reason = Reason.ACCEPTED if question.signature else Reason.UNVERIFIED
+        return reason, [Send(to, self.signed(proof)), cost]
 
     def announce_settings(self, clients: Collection[NodeId]) -> list[Effect]:
         """Prove changed settings to those ``clients`` that have not been told, because an idle
@@ -157,12 +168,15 @@ class Responder:
         proof = StateProof(self._chain, committee.epoch, self._id, states)
         return [Broadcast(untold, self.signed(proof)), Compute(signatures=1)]
 
-    def _answer_with_proof(self, question: Message, now_us: int) -> list[Effect]:
+    def _answer_with_proof(self, question: Message, now_us: int) -> Response:
         """Answer a light observer's query with a signed proof (rule 29)."""
         answer = self.proofs.answer(question, self._replica.committee.epoch, now_us)
         if answer is None:
-            return []
-        return [Send(question.sender, self.signed(answer)), Compute(signatures=1)]
+            return Reason.UNANSWERED, []
+        return Reason.UNVERIFIED, [
+            Send(question.sender, self.signed(answer)),
+            Compute(signatures=1),
+        ]
 
     def replies(self, requests: Items[Request], results: Items[bytes | None]) -> list[Effect]:
         """A REPLY to the client of each request that has a result, if this node answers it."""

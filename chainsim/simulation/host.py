@@ -23,12 +23,13 @@ from chainsim.simulation.user import Order, User
 from chainsim.trace.records import KeyReplaced, NodeChanged, Reached, Rebooted, Recovered, VotesLost
 from chainsim.trace.records.transient import MessageHandled, MessageRefused, VariantHandled
 from consensus import effects as do
-from consensus.accountability.rejections import DAMAGED, Refusal, Rejection
+from consensus.accountability.rejections import DAMAGED, Rejection
 from consensus.causes import Cause
 from consensus.common.replica import Replica
 from consensus.effects import TimerKey
 from consensus.events import Boot, Event, KeyLost, Receive, Submit
 from consensus.messages import Message
+from consensus.outcomes import Reason
 from nodes.durable import Found
 from nodes.effects import SubmissionRefused
 from nodes.validator import Validator
@@ -114,7 +115,7 @@ class SimHost(Processor):
             self._world.rejected[reason] += 1
         self._on_refused(message, reason)
 
-    def _on_refused(self, message: Message, reason: Refusal) -> None:
+    def _on_refused(self, message: Message, reason: Reason | Rejection) -> None:
         """Record a refused message, unless a fault of the network damaged it."""
         recorder, now_us = self._world.recorder, self._world.scheduler.now_us
         if recorder.has_subscribers(MessageRefused) and DAMAGED not in message.__dict__:
@@ -157,6 +158,8 @@ class SimHost(Processor):
         assert self.inbox is None, "a run that follows its messages in order has no look-ahead"
         scheduler = self._world.scheduler
         self._outcomes = OutcomeWatch(self.id, self._world.recorder, lambda: scheduler.now_us)
+        if isinstance(self.node, Validator):
+            self.node.report_outcomes_to(self._outcomes)
 
     def _resubmit(self, now_us: int) -> None:
         """After a client's restart, report as refused the signed requests that its disk has lost,
@@ -272,10 +275,13 @@ class SimHost(Processor):
             self.timers.forget(key)
 
     def _transcribed(self, handle: Handler) -> Handler:
-        """Wrap the handler of a user's replica that overrides ``handle``, so that the checks see
-        both the built-in protocol's effects and what the override made of them."""
+        """Wrap the handler of a user's replica that overrides ``handle`` or ``before_handling``, so
+        that the checks see both the built-in protocol's steps and what the override made of
+        them."""
         replica = getattr(self.node, "replica", None)
-        if not isinstance(replica, Replica) or type(replica).handle is Replica.handle:
+        if not isinstance(replica, Replica):
+            return handle
+        if type(replica).handle is Replica.handle and not replica.screens_messages:
             return handle
 
         def transcribed(event: Event) -> list[do.Effect]:

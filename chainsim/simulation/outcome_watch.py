@@ -80,6 +80,10 @@ class OutcomeWatch:
         elif (flight := self._unreported.take(message)) is not None:
             self._emit(flight, handled, reason, is_resumed=False)
 
+    def on_unwrapped(self, message: Message, inner: Message) -> None:
+        if message is self._arriving:
+            self._arriving = inner
+
     def on_resumed(self, message: Message, handled: Message, reason: Reason | None) -> None:
         if (flight := self._kept.take(message)) is not None:
             self._emit(flight, handled, reason, is_resumed=True)

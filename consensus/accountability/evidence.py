@@ -14,7 +14,7 @@ from functools import partial
 import msgspec
 
 from consensus.accountability.sign_guard import guard_key, statement
-from consensus.certificates import Authentic, signed_by_member, stable_proof_is_valid
+from consensus.certificates import Authentic, signed_by_member, stable_proof_flaw
 from consensus.crypto import Verifier
 from consensus.messages import Checkpoint, Message, Statement, Vote
 from consensus.messages.common import uncovered_in
@@ -63,8 +63,8 @@ def public_rules(
     def proves(proof: tuple[Checkpoint, ...], sequence: Sequence) -> bool:
         if before is not None and proof and proof[0].epoch == before.epoch:
             old = partial(signed_by_member, chain, before, verifier.verify)
-            return stable_proof_is_valid(proof, sequence, None, before, old)
-        return stable_proof_is_valid(proof, sequence, None, committee, authentic)
+            return stable_proof_flaw(proof, sequence, None, before, old) is None
+        return stable_proof_flaw(proof, sequence, None, committee, authentic) is None
 
     return Rules(committee, window, authentic, proves, kinds)
 

@@ -10,15 +10,6 @@ Rejection = Literal["not-a-member", "bad-signature", "forged-request"]
 """A proposal or vote from outside the validator set; a validator's message that has, or contains,
 an invalid signature; a client's request with an invalid signature."""
 
-Refusal = (
-    Rejection
-    | Literal["not-the-leader", "uncounted-vote", "invalid-certificate", "unaccepted-proposal"]
-)
-"""Any reported reason to refuse a message. The further ones prove no forgery: a proposal from a
-validator that doesn't lead its view; a member's vote that ``counts_vote`` turns down; a message
-with a certificate that ``accepts_certificate`` turns down; a flawless proposal that
-``accepts_proposal`` turns down."""
-
 DAMAGED: Final = "damaged by a link"
 """Entry in the ``__dict__`` of a message that a simulated link has corrupted. Validators can't tell
 such a message from a forgery, but the simulator's counts leave it out."""

@@ -9,7 +9,8 @@ from collections.abc import Collection
 from typing import Any, Final
 
 from consensus.common.core import Core
-from consensus.messages import Vote
+from consensus.messages import Proposal, Vote
+from consensus.outcomes import Reason
 from consensus.types import Committee, Digest, NodeId
 
 MORE: Final = -1
@@ -26,8 +27,8 @@ class Ballot[V: Vote]:
         self.votes: Final[dict[int, V]] = {}
         """Votes, keyed by the voter's position in the committee."""
 
-    def take(self, vote: V, core: Core) -> bool:
-        """Count a member's first valid vote and return True. Report a conflicting one."""
+    def take(self, vote: V, core: Core) -> Reason:
+        """Store a member's first valid vote and return ``ACCEPTED``. Report a conflicting one."""
         position = self.position_of(vote.sender, core.committee)
         # Only a member's first vote counts. A second one for another digest proves that the member
         # is Byzantine, and must not take back a vote that a quorum may already include.
@@ -35,11 +36,17 @@ class Ballot[V: Vote]:
         if known is not None:
             if known.digest != vote.digest:
                 core.report(f"conflicting-{vote.TYPE}", known, vote)
-            return False
+                return Reason.CONFLICTING
+            return Reason.DUPLICATE
         if not core.counts_vote(vote):
-            return False
+            return core.why_uncounted(vote)
         self.votes[position] = vote
-        return True
+        return Reason.ACCEPTED
+
+    def report_early_votes(self, core: Core, proposal: Proposal) -> None:
+        """Report the outcome of the votes that have waited for ``proposal``."""
+        for vote in self.votes.values():
+            core.resolved(vote, vote, standing_of(vote, proposal))
 
     def position_of(self, sender: NodeId, committee: Committee) -> int:
         """The key under which a sender's vote is stored.
@@ -112,6 +119,13 @@ class Ballot[V: Vote]:
         if not votes:
             return ()
         return (frozenset((vote.sender, vote.digest) for vote in self.votes.values()),)
+
+
+def standing_of(vote: Vote, proposal: Proposal | None) -> Reason:
+    """The outcome of a stored vote, which counts only for an accepted proposal with its digest."""
+    if proposal is None:
+        return Reason.AWAITS_PROPOSAL
+    return Reason.ACCEPTED if vote.digest == proposal.digest else Reason.OTHER_DIGEST
 
 
 def compare(core: Core, held: Collection[Vote], shown: Collection[Vote]) -> None:

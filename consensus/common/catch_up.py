@@ -25,6 +25,7 @@ from consensus.idle import Skip
 from consensus.limits import MAX_MASK_BYTES, MAX_VIEW
 from consensus.messages import Batch, CertifiedBatch, Message, Request, SlotStatus, Status
 from consensus.messages.common import Certificate
+from consensus.outcomes import Reason
 from consensus.types import NodeId, Sequence
 
 STATUS: Final[TimerKey] = ("status",)
@@ -292,7 +293,7 @@ class CatchUp[C: Certificate = Certificate](ABC):
 
     # -- answering STATUS --------------------------------------------------------------
 
-    def on_status(self, message: Status) -> None:
+    def on_status(self, message: Status) -> Reason:
         """Resend what both this STATUS and the previous one report as missing.
 
         A STATUS that follows the last one too soon is dropped. Answers are many times larger than a
@@ -300,25 +301,24 @@ class CatchUp[C: Certificate = Certificate](ABC):
         """
         core, back_off = self.core, self.back_off
         if back_off.active and back_off.renews(message):
-            return
+            return Reason.DUPLICATE
         if not self._is_plausible(message):
-            return
+            return Reason.MALFORMED
         if not message.signature:
-            self._answer_follower(message)
-            return
+            return self._answer_follower(message)
         asker = message.sender
         heard_us = self._heard_us.get(asker, -core.parameters.status_interval_us)
         if core.now_us - heard_us < core.parameters.status_interval_us // 2:
-            return
+            return Reason.RATE_LIMITED
         # Ignore a replayed older STATUS. After a long silence, accept one with less progress
         # anyway, as the peer's disk may have lost data.
         before = self._previous.get(asker)
         silent_us = core.now_us - heard_us
         was_heard_lately = silent_us < SILENCE * core.parameters.status_interval_us
         if before is not None and was_heard_lately and not _keeps_progress(message, before):
-            return
-        if not core.membership.may_ask(message):
-            return
+            return Reason.SUPERSEDED
+        if flaw := core.membership.asker_flaw(message):
+            return flaw
         self._heard_us[asker] = core.now_us
         if message.epoch == core.committee.epoch:
             self._silent = 0
@@ -329,31 +329,32 @@ class CatchUp[C: Certificate = Certificate](ABC):
         if back_off.active and (back_off.is_news(message) or self.shows_unknown_view(message)):
             self._end_back_off(back_off.next_allowed_us())
         if before is None:
-            return
+            return Reason.ACCEPTED
         stuck = (message.executed, message.view) == (before.executed, before.view)
         self._attempts[asker] = self._attempts.get(asker, 0) + 1 if stuck else 0
         self._attempted[asker] = asker, core.now_us
         self._resend_blocks(before, message)
         self._resend_stable(before, message)
-        if message.epoch != core.committee.epoch:
-            return
-        self.resend(before, message)
+        if message.epoch == core.committee.epoch:
+            self.resend(before, message)
+        return Reason.ACCEPTED
 
-    def _answer_follower(self, message: Status) -> None:
+    def _answer_follower(self, message: Status) -> Reason:
         """Answer a non-member's unsigned STATUS. As it may be forged, it is not compared with
         earlier ones, and each distinct request has its own rate limit."""
         core = self.core
         what = (message.epoch, message.executed, message.stable)
         asker = asker_of(message)
-        if not core.membership.may_ask(message):
-            return
+        if flaw := core.membership.asker_flaw(message):
+            return flaw
         if not self._followers.allow(message.sender, what, core.now_us, QUESTIONS_PER_FOLLOWER):
-            return
+            return Reason.RATE_LIMITED
         self._attempts[asker] = self._attempts.get(asker, 0) + 1
         self._attempted[asker] = message.sender, core.now_us
         self._resend_blocks(message, message)
         core.membership.newcomers.note(message)  # after the answer, which uses the old height
         self._resend_stable(message, message)
+        return Reason.UNVERIFIED
 
     def _is_plausible(self, message: Status) -> bool:
         """Whether all numbers and masks are within the limits of the window and the committee."""
@@ -415,38 +416,46 @@ class CatchUp[C: Certificate = Certificate](ABC):
 
     # -- receiving certified batches ---------------------------------------------------
 
-    def on_certified_batch(self, message: CertifiedBatch[C]) -> None:
+    def on_certified_batch(self, message: CertifiedBatch[C]) -> Reason:
         """Accept a certified batch from a peer, and execute it in order (rule 12)."""
-        self._accept(message)
+        reason = self._accept(message)
         backlog = self.core.transfer.backlog
         if backlog is not None and self.has(message.sequence):
             backlog.arrived(message.sequence, message.sender)
+        return reason
 
-    def _accept(self, message: CertifiedBatch[C]) -> None:
+    def _accept(self, message: CertifiedBatch[C]) -> Reason:
         """Verify a certified batch, and queue it for execution."""
         core = self.core
         sequence, certificate = message.sequence, message.certificate
-        if sequence > core.executed + core.limits.batches_ahead or sequence in self._caught:
-            return
+        if sequence > core.executed + core.limits.batches_ahead:
+            return Reason.OUTSIDE_WINDOW
+        if sequence in self._caught:
+            return Reason.DUPLICATE
         decision = self.decision(sequence)
         # Two valid certificates for different batches mean that the chain has forked: more than f
         # validators are Byzantine, and going on would only deepen the damage (rule 33).
         if decision is not None:
-            differs = certificate.digest != decision.digest
-            if differs and certificate.sequence == sequence and core.valid_commits(certificate):
-                self.compare(certificate)
-                core.halt(f"a certificate contradicts what was decided at {sequence}")
-            return
+            if certificate.digest == decision.digest or certificate.sequence != sequence:
+                return Reason.OLD_HEIGHT
+            if flaw := core.commits_flaw(certificate):
+                return flaw
+            self.compare(certificate)
+            core.halt(f"a certificate contradicts what was decided at {sequence}")
+            return Reason.CONTRADICTS_DECISION
         if sequence <= core.executed:
-            return
-        if certificate.sequence != sequence or certificate.digest != message.batch.digest:
-            return
-        if not core.valid_commits(certificate):
-            return
+            return Reason.OLD_HEIGHT
+        if certificate.sequence != sequence:
+            return Reason.MISMATCHED_VOTE
+        if certificate.digest != message.batch.digest:
+            return Reason.WRONG_DIGEST
+        if flaw := core.commits_flaw(certificate):
+            return flaw
         self.compare(certificate)
         self._caught[sequence] = (certificate, message.batch)
         self.lagging(sequence)
         core.deliver_next()
+        return Reason.UNVERIFIED
 
     def has(self, sequence: Sequence) -> bool:
         """Whether the batch at ``sequence`` is executed, or only waits for its turn."""

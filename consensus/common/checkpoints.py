@@ -14,6 +14,7 @@ from consensus.common.core import Core
 from consensus.effects import Compact, Milestone, Settle
 from consensus.events import Executed
 from consensus.messages import CertifiedState, Checkpoint
+from consensus.outcomes import Reason
 from consensus.records import CheckpointRecord, EpochRecord, MutedRecord, StableRecord
 from consensus.types import NodeId, Sequence
 
@@ -96,24 +97,28 @@ class Checkpoints:
         self._states[vote.sequence] = state
         self._count(vote)
 
-    def on_checkpoint(self, message: Checkpoint) -> None:
+    def on_checkpoint(self, message: Checkpoint) -> Reason:
         """Count a CHECKPOINT of another replica."""
         core = self.core
-        if message.sequence <= core.stable or not self.is_boundary(message.sequence):
-            return
+        if message.sequence <= core.stable:
+            return Reason.OLD_HEIGHT
+        if not self.is_boundary(message.sequence):
+            return Reason.MALFORMED
         # Beyond the window only one vote per sender is kept, so that a flood takes no memory.
         if message.sequence > core.high:
-            self._remember_ahead(message)
-            return
+            return self._remember_ahead(message)
         known = self._votes.get(message.sequence, {}).get(message.sender)
         if known is not None:
             if known.digest != message.digest:
                 core.report("conflicting-checkpoint", known, message)
-            return
-        if core.counts_vote(message):
-            self._count(message)
+                return Reason.CONFLICTING
+            return Reason.DUPLICATE
+        if not core.counts_vote(message):
+            return core.why_uncounted(message)
+        self._count(message)
+        return Reason.ACCEPTED
 
-    def _remember_ahead(self, message: Checkpoint) -> None:
+    def _remember_ahead(self, message: Checkpoint) -> Reason:
         """Store a CHECKPOINT beyond the window; f+1 such senders start a catch-up (rule 11).
 
         These votes also count towards a quorum. Otherwise a replica that catches up by fetching
@@ -121,10 +126,12 @@ class Checkpoints:
         """
         core = self.core
         known = self._ahead.get(message.sender)
-        if known is not None and known.sequence >= message.sequence:
-            return
+        if known is not None and known.sequence > message.sequence:
+            return Reason.SUPERSEDED
+        if known is not None and known.sequence == message.sequence:
+            return Reason.DUPLICATE if known.digest == message.digest else Reason.CONFLICTING
         if not core.counts_vote(message):
-            return
+            return core.why_uncounted(message)
         self._ahead[message.sender] = message
         # One of the f+1 highest senders is honest, so the lowest of their checkpoints is real.
         beyond = sorted((c.sequence for c in self._ahead.values()), reverse=True)
@@ -135,6 +142,7 @@ class Checkpoints:
         if sum(1 for c in self._ahead.values() if (c.sequence, c.digest) == wanted) >= weak:
             core.transfer.wanted(*wanted)
         self._adopt_if_quorum(message)
+        return Reason.FUTURE_HEIGHT
 
     def _count(self, message: Checkpoint) -> None:
         votes = self._votes.setdefault(message.sequence, {})
@@ -225,7 +233,7 @@ class Checkpoints:
         due = [vote for vote in self._ahead.values() if vote.sequence <= core.high]
         self._ahead = {s: c for s, c in self._ahead.items() if c.sequence > core.high}
         for vote in due:
-            self.on_checkpoint(vote)
+            core.resume(vote, self.on_checkpoint)
         core.window_moved()
 
     def live_records(self) -> list[Any]:

@@ -39,11 +39,17 @@ class FutureMessages[M: Message]:
         """The buffered message with the sender, type, view and sequence of ``message``, if any."""
         return self._kept.get(message.sender, {}).get((message.TYPE, *message.slot()))
 
-    def add(self, message: M) -> None:
-        """Buffer a verified message, unless its sender has reached the limit."""
-        if not self.is_full(message.sender):
-            key = (message.TYPE, *message.slot())
-            self._kept.setdefault(message.sender, {}).setdefault(key, message)
+    def add(self, message: M) -> M | None:
+        """Buffer a verified message, unless its sender has reached the limit. If an earlier message
+        has its place, return that one."""
+        if self.is_full(message.sender):
+            return None
+        key = (message.TYPE, *message.slot())
+        waiting = self._kept.setdefault(message.sender, {})
+        if key in waiting:
+            return waiting[key]
+        waiting[key] = message
+        return None
 
     def clear(self) -> None:
         self._peak = self.peak

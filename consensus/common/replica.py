@@ -4,11 +4,11 @@ A replica does no I/O. Its validator calls ``handle`` with an event (a message, 
 block), and carries out the returned effects. ``core`` holds the state and all the components.
 
 PBFT and QBFT build on this class. Users who write a variant of a protocol override its hooks, the
-methods from ``before_signing`` to ``restores_record``. Raft's replica has the first three too. Rule
-numbers are those of ``consensus/pbft/README.md``.
+methods from ``before_signing`` to ``restores_record``, and ``before_handling``. Raft's replica has
+that one and the first three. Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
-from abc import ABC, abstractmethod
+from abc import abstractmethod
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 
@@ -18,6 +18,7 @@ from consensus.common.checkpoints import Checkpoints
 from consensus.common.core import Core
 from consensus.common.execution import Execution
 from consensus.common.membership import Membership
+from consensus.common.reception import Reception
 from consensus.common.requests import FORWARD
 from consensus.common.self_checks.containers import Bound, LedgerFacts, bounds
 from consensus.common.state_transfer import TRANSFER, StateTransfer
@@ -39,6 +40,7 @@ from consensus.messages import (
     Status,
     Vote,
 )
+from consensus.outcomes import REFUSALS, OutcomeObserver, Reason
 from consensus.protocol import Parameters, TransferStatus
 from consensus.types import Committee, Sequence, View
 
@@ -55,7 +57,7 @@ def check_parameters(parameters: Parameters) -> None:
         )
 
 
-class Replica(ABC):
+class Replica(Reception):
     """The protocol-independent part of a ``ConsensusProtocol``."""
 
     core: Core
@@ -63,26 +65,26 @@ class Replica(ABC):
     def __init__(
         self,
         core: Core,
-        messages: dict[type[Message], Callable[[Any], None]],
+        messages: dict[type[Message], Callable[[Any], Reason]],
         timers: dict[str, Callable[[], None]],
     ) -> None:
         """Add the shared components to ``core``. ``messages`` and ``timers`` are the protocol's
         handlers, by message type and by the first item of the timer key."""
+        super().__init__()
         check_parameters(core.parameters)
         core.checkpoints = Checkpoints(core)
         core.execution = Execution(core)
         core.membership = Membership(core)
         core.transfer = StateTransfer(core)
         core.route = self._route
+        core.resume = self._resume
         core.before_signing = self.before_signing
-        core.counts_vote = self._ask_counts_vote
-        core.accepts_certificate = self._ask_accepts_certificate
+        core.counts_vote = self.counts_vote
+        core.accepts_certificate = self.accepts_certificate
         core.accepts_proposal = self._ask_accepts_proposal
         core.before_entering_epoch = self.before_entering_epoch
         core.restores_record = self.restores_record
-        self._routed: Message | None = None
-        """The message whose handler is running."""
-        self._messages: Final[dict[type[Message], Callable[[Any], None]]] = {
+        self._messages: Final[dict[type[Message], Callable[[Any], Reason]]] = {
             Checkpoint: core.checkpoints.on_checkpoint,
             Status: core.catch_up.on_status,
             CertifiedBatch: core.catch_up.on_certified_batch,
@@ -284,88 +286,91 @@ class Replica(ABC):
         """The reason why the replica has stopped voting; empty if it hasn't."""
         return self.core.halted or self.core.muted
 
+    def report_outcomes_to(self, observer: OutcomeObserver) -> None:
+        self.core.observer = observer
+
     def handle(self, event: Event) -> list[Effect]:
         core = self.core
+        arrived = message = event.message if type(event) is Receive else None
+        if arrived is not None and self.screens_messages and not core.halted:
+            message = self._screened(arrived)
+            if message is None:
+                self._conclude(arrived, arrived, Reason.DROPPED_BY_HOOK)
+                return []
+            event = Receive(event.now_us, message)
         core.begin(event.now_us)
-        if not core.halted:
-            kind = type(event)
-            if kind is Receive:
-                self._receive(event.message)  # type: ignore[attr-defined]
-            elif kind is TimerFired:
-                key = event.key  # type: ignore[attr-defined]
-                if key[0] not in self._timers:
-                    raise ConfigurationError(
-                        f"the shipped replica has no timer {key!r}: in your handle, answer a "
-                        f"TimerFired with event.key == {key!r}, and don't pass it to super()"
-                    )
-                if event.forced:  # type: ignore[attr-defined]
-                    self._expire_early(key)
-                else:
-                    self._timers[key[0]]()
-            elif kind is Executed:
-                self.on_executed(event)  # type: ignore[arg-type]
-            elif kind is Boot:
-                self.boot(event)  # type: ignore[arg-type]
-            elif kind is Installed:
-                core.transfer.on_installed(event)  # type: ignore[arg-type]
-            elif kind is LeaveView:
-                self.leave_view(event.view)  # type: ignore[attr-defined]
+        was_halted = core.halted
+        if arrived is not None and message is not None:
+            reason = Reason.HALTED if was_halted else self._receive(message)
+            if core.observer is not None or reason in REFUSALS:
+                self._conclude(arrived, message, reason)
+        elif not was_halted:
+            self._handle_local(event)
+        if not was_halted:
             if core.transfer.due:
                 core.transfer.proceed()
             if core.catch_up.back_off.active:
-                core.catch_up.review_back_off(getattr(event, "message", None))
+                core.catch_up.review_back_off(message)
         effects = core.finish()
         if core.transcript is not None:
             core.transcript += event, *effects
         return effects
 
-    def _receive(self, message: Message) -> None:
+    def _handle_local(self, event: Event) -> None:
+        """Handle an event that is no message."""
+        if type(event) is TimerFired:
+            key = event.key
+            if key[0] not in self._timers:
+                raise ConfigurationError(
+                    f"the shipped replica has no timer {key!r}: in your handle, answer a "
+                    f"TimerFired with event.key == {key!r}, and don't pass it to super()"
+                )
+            if event.forced:
+                self._expire_early(key)
+            else:
+                self._timers[key[0]]()
+        elif type(event) is Executed:
+            self.on_executed(event)
+        elif type(event) is Boot:
+            self.boot(event)
+        elif type(event) is Installed:
+            self.core.transfer.on_installed(event)
+        elif type(event) is LeaveView:
+            self.leave_view(event.view)
+
+    def _receive(self, message: Message) -> Reason:
         """Route a message after the cheap checks: type, chain, sender, epoch and membership."""
         core = self.core
         if type(message) is Request:
-            core.requests.on_request(message)
-        elif message.chain != core.chain or message.sender == core.id:
-            return
-        elif message.epoch == core.committee.epoch and message.sender in core.committee.positions:
-            self._route(message)
-        elif isinstance(message, Vote | Checkpoint) and core.counts_vote(message):
-            self._route(message)  # a user's ``counts_vote`` accepts a non-member or another epoch
-        else:
-            core.membership.other_epoch(message)
+            return core.requests.on_request(message)
+        if message.chain != core.chain:
+            return Reason.WRONG_CHAIN
+        if message.sender == core.id:
+            return Reason.OWN_MESSAGE
+        if message.epoch == core.committee.epoch and message.sender in core.committee.positions:
+            return self._route(message)
+        if isinstance(message, Vote | Checkpoint) and core.counts_vote(message):
+            return self._route(message)  # a user's hook accepts a non-member or another epoch
+        return core.membership.other_epoch(message)
 
-    def _route(self, message: Message) -> None:
+    def _route(self, message: Message) -> Reason:
         handler = self._messages.get(type(message))
-        if handler is not None:
-            self._routed = message
-            handler(message)
-            self._routed = None
+        return Reason.MALFORMED if handler is None else handler(message)
 
-    def _ask_counts_vote(self, vote: Message) -> bool:
-        """Call the hook ``counts_vote``, and report if it refuses a current member's vote."""
-        if self.counts_vote(vote):
-            return True
-        committee = self.core.committee
-        if vote.epoch == committee.epoch and vote.sender in committee:
-            self.core.refuse(vote, "uncounted-vote")
-        return False
+    def _conclude(self, arrived: Message, handled: Message, reason: Reason) -> None:
+        """Report the outcome of a message that has just arrived."""
+        if self.core.observer is not None:
+            self.core.observer.on_received(arrived, handled, reason)
+        if reason in REFUSALS:
+            self.core.refuse(handled, reason)
+
+    def _resume(self, kept: Message, handler: Callable[[Any], Reason]) -> None:
+        message = self._screened(kept) if self.screens_messages else kept
+        if message is None:
+            self.core.resolved(kept, kept, Reason.DROPPED_BY_HOOK)
+        else:
+            self.core.resolved(kept, message, handler(message))
 
     def _ask_accepts_proposal(self, proposal: Proposal, flaw: ProposalFlaw | None) -> bool:
-        """Call the hook ``accepts_proposal``, which may rely on the batch. Report a refusal that
-        can explain a stall: of an unexpected leader, or by a variant's own rule."""
-        if proposal.batch is not None and self.accepts_proposal(proposal, flaw):
-            return True
-        if flaw is None:
-            self.core.refuse(proposal, "unaccepted-proposal")
-        elif flaw == "not-the-leader":
-            self.core.refuse(proposal, flaw)
-        return False
-
-    def _ask_accepts_certificate(
-        self, kind: str, votes: tuple[Message, ...], is_valid: bool
-    ) -> bool:
-        """Call the hook ``accepts_certificate``, and report the message whose proof it refuses."""
-        is_accepted = self.accepts_certificate(kind, votes, is_valid)
-        # A new view's proof may be completed by another message, so the protocol reports that one.
-        if not is_accepted and self._routed is not None and kind != "new-view":
-            self.core.refuse(self._routed, "invalid-certificate")
-        return is_accepted
+        """Call the hook ``accepts_proposal``, which may rely on the batch."""
+        return proposal.batch is not None and self.accepts_proposal(proposal, flaw)

@@ -14,6 +14,7 @@ from consensus.common.pacing import LARGE_LOAD
 from consensus.effects import TimerKey
 from consensus.limits import request_is_bounded
 from consensus.messages import Request
+from consensus.outcomes import Reason
 from consensus.types import Digest, NodeId
 
 FORWARD: Final[TimerKey] = ("forward",)
@@ -35,17 +36,22 @@ class Requests:
         self._due_us: int | None = None
         """When the timer that forwards waiting requests expires; None if it is not armed."""
 
-    def on_request(self, request: Request) -> None:
+    def on_request(self, request: Request) -> Reason:
         """Queue a client's request, set its deadline, and make sure that the primary has it."""
         core = self.core
+        reason = Reason.DUPLICATE
         if request not in core.pool:
-            if not self.is_authentic(request) or not core.pool.add(request):
-                return
+            if flaw := self.flaw_of(request):
+                return flaw
+            if not core.pool.add(request):
+                return Reason.NOT_ADMITTED
             core.request_waiting(request)
+            reason = Reason.ACCEPTED
         if core.is_primary:
             core.propose_soon()
         else:
             self.pass_on(request)
+        return reason
 
     @property
     def passes_on(self) -> bool:
@@ -147,24 +153,25 @@ class Requests:
         self._due_us = None
         self.core.cancel_timer(FORWARD)
 
-    def is_authentic(self, request: Request) -> bool:
-        """Whether the request is within limits and signed by the keys that it carries (rule 3)."""
+    def flaw_of(self, request: Request) -> Reason | None:
+        """Check that the request is within limits, and signed by the keys that it carries (rule
+        3)."""
+        if request.chain != self.core.chain:
+            return Reason.WRONG_CHAIN
         # A request always names epoch 0, so that it stays valid when the committee changes.
-        if request.chain != self.core.chain or request.epoch != 0:
-            return False
-        if not request_is_bounded(request):
-            return False
+        if request.epoch != 0 or not request_is_bounded(request):
+            return Reason.MALFORMED
         payload = request.signing_bytes
         if not self.core.verify(request.public_key, payload, request.signature):
-            return False
+            return Reason.FORGED_REQUEST
         for cosigned in request.cosignatures:
             if not self.core.verify(cosigned.public_key, payload, cosigned.signature):
-                return False
-        return True
+                return Reason.FORGED_REQUEST
+        return None
 
     def known_authentic(self, request: Request) -> bool:
         """Whether the request is in the pool, hence already verified, or verifies now."""
-        return request in self.core.pool or self.is_authentic(request)
+        return request in self.core.pool or self.flaw_of(request) is None
 
     def view_left(self) -> None:
         """Reset forwarding at a view change, so that the next primary gets all waiting requests."""

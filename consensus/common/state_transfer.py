@@ -28,6 +28,7 @@ from consensus.common.sources import Sources
 from consensus.effects import Install, SupplyBlocks, TimerKey
 from consensus.events import Installed
 from consensus.messages import CertifiedState, Checkpoint, FetchState, Message, State
+from consensus.outcomes import Reason
 from consensus.protocol import TransferStatus
 from consensus.types import Digest, Sequence
 
@@ -188,25 +189,28 @@ class StateTransfer:
         assert self.core.store is not None
         return (MANIFEST,) if self.target.state is None else self.core.store.missing()
 
-    def on_state(self, message: State) -> None:
+    def on_state(self, message: State) -> Reason:
         """Handle a STATE response: a piece, or notice that the member doesn't have it."""
         target, sources = self.target, self.sources
         if target is None or message.sequence != target.sequence:
-            return
+            return Reason.NOT_AWAITED
         if message.sender not in sources.asked.get(message.path, ()):
-            return
+            return Reason.NOT_AWAITED
+        self.due = True
         # A valid piece needs no signature, as its hash proves it. But a member is blamed for a
         # wrong piece only if it has signed it.
         if len(message.piece) <= MAX_PIECE_BYTES and self._take(message.path, message.piece):
             sources.answered(message.path, message.sender)
             self._pieces += 1
-        elif self._authentic(message):
-            if message.piece:
-                self._refuse(message)
-            else:
-                sources.without[message.sender] = None
-            sources.withdraw(message.sender)
-        self.due = True
+            return Reason.UNVERIFIED
+        if not self._authentic(message):
+            return Reason.BAD_SIGNATURE
+        if message.piece:
+            self._refuse(message)
+        else:
+            sources.without[message.sender] = None
+        sources.withdraw(message.sender)
+        return Reason.WRONG_DIGEST if message.piece else Reason.ACCEPTED
 
     def _take(self, path: str, piece: bytes) -> bool:
         """Verify and store a received piece of the state; return whether it was valid."""
@@ -316,42 +320,53 @@ class StateTransfer:
 
     # -- serving others -------------------------------------------------------------------
 
-    def on_fetch_state(self, message: FetchState) -> None:
+    def on_fetch_state(self, message: FetchState) -> Reason:
         """Send the requested piece, or an empty one if it is unavailable; rate-limited."""
         core = self.core
-        if core.store is None or len(message.path) > MAX_PATH or not self._may_answer(message):
-            return
+        if core.store is None:
+            return Reason.UNANSWERED
+        if flaw := self._query_flaw(message):
+            return flaw
+        answered = Reason.ACCEPTED if message.signature else Reason.UNVERIFIED
         if message.path == LATER_EPOCHS:  # the peer asks for proof of the later validator sets
             epoch = core.configurations.at(message.sequence + 1).epoch
             core.membership.prove(message.sender, epoch)
-            return
+            return answered
         if asks_for_blocks(message.path):
-            self._supply(message)
-            return
+            return answered if self._supply(message) else Reason.UNANSWERED
         piece = core.store.piece(message.sequence, message.path) or b""
         core.catch_up.leases.renew(asker_of(message), message.sequence if piece else 0, core.now_us)
         answer = core.sign(State(*core.origin, message.sequence, message.path, piece))
         assert answer is not None
         core.send(message.sender, answer)
+        return answered
 
-    def _supply(self, message: FetchState) -> None:
-        """Serve and retain the blocks that a peer requests after its state transfer."""
+    def _supply(self, message: FetchState) -> bool:
+        """Serve and retain the blocks that a peer requests after its state transfer. Return False
+        if the request names none."""
         core, height = self.core, message.path.removeprefix(BLOCK)
         if not 0 <= message.sequence <= core.executed:
-            return
+            return False
         core.catch_up.leases.renew(asker_of(message), message.sequence, core.now_us)
         if message.path == TIP:
             core.catch_up.feed.answer(message, message.sequence, must_follow=True)
         elif height.isdecimal() and str(int(height)) == height:
             core.out.append(SupplyBlocks(message.sender, int(height), int(height)))
+        else:
+            return False
+        return True
 
-    def _may_answer(self, message: FetchState) -> bool:
-        """Whether the requester may ask, has not just asked the same, and is within its quota."""
+    def _query_flaw(self, message: FetchState) -> Reason | None:
+        """Check that the requester may ask, has not just asked the same, and is within its
+        quota."""
         core = self.core
+        if len(message.path) > MAX_PATH:
+            return Reason.MALFORMED
+        if flaw := core.membership.asker_flaw(message):
+            return flaw
         what = (0 if asks_for_blocks(message.path) else message.sequence, message.path)
-        return core.membership.may_ask(message) and self._answers.allow(
-            asker_of(message), what, core.now_us, ANSWERS_PER_INTERVAL
-        )
+        is_allowed = self._answers.allow(asker_of(message), what, core.now_us, ANSWERS_PER_INTERVAL)
+        return None if is_allowed else Reason.RATE_LIMITED
 
 
 _STATES: Final = msgspec.msgpack.Decoder(CheckpointState)

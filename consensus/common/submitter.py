@@ -15,6 +15,7 @@ from typing import Final
 from consensus.effects import Compute, Effect, Send, SetTimer
 from consensus.limits import request_is_bounded
 from consensus.messages import Batch, CoSignature, Request
+from consensus.outcomes import Reason
 from consensus.protocol import Environment
 from consensus.types import Digest, NodeId
 
@@ -60,17 +61,24 @@ class Submitter:
 
     def add(self, request: Request) -> list[Effect]:
         """Verify a client's request and add it to the pool, unless it is a duplicate or invalid."""
-        if request in self._pool or request.chain != self._env.chain:
-            return []
+        return self.admit(request)[1]
+
+    def admit(self, request: Request) -> tuple[Reason, list[Effect]]:
+        """Like ``add``, but also return the request's outcome."""
+        if request in self._pool:
+            return Reason.DUPLICATE, []
+        if request.chain != self._env.chain:
+            return Reason.WRONG_CHAIN, []
         if not request_is_bounded(request):
-            return []
+            return Reason.MALFORMED, []
         signers: tuple[Request | CoSignature, ...] = (request, *request.cosignatures)
         verify, payload = self._env.verifier.verify, request.signing_bytes
         if all(verify(signer.public_key, payload, signer.signature) for signer in signers):
-            self._pool.add(request)
+            reason = Reason.ACCEPTED if self._pool.add(request) else Reason.NOT_ADMITTED
         else:
             self._env.reject("bad-signature")
-        return [Compute(verifications=len(signers)), *self._watch()]
+            reason = Reason.FORGED_REQUEST
+        return reason, [Compute(verifications=len(signers)), *self._watch()]
 
     def executed(self, batch: Batch) -> None:
         """Forget the requests of an executed batch, and make room for further batches."""

@@ -23,7 +23,7 @@ from consensus.accountability.evidence import (
 )
 from consensus.messages import Commit, NewView, Prepare, PrePrepare, ViewChange
 from consensus.misbehaviour import Misbehaviour
-from consensus.pbft.new_view import new_view_is_well_formed, select, view_change_is_valid
+from consensus.pbft.new_view import new_view_flaw, select, view_change_is_valid
 
 
 def _judge_bogus_new_view(charge: Misbehaviour, rules: Rules) -> Verdict:
@@ -38,7 +38,7 @@ def _judge_bogus_new_view(charge: Misbehaviour, rules: Rules) -> Verdict:
     if refused:
         return refused
     started = f"{charge.culprit} started view {message.view} with a NEW-VIEW that"
-    if not new_view_is_well_formed(message, rules.committee, rules.window, rules.authentic):
+    if new_view_flaw(message, rules.committee, rules.window, rules.authentic):
         return yes(
             f"{started} does not name a quorum of {rules.committee.quorum} members in V, or whose "
             f"O is not at most {rules.window} PRE-PREPAREs of its own, signed, for that view"

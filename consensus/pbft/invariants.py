@@ -27,7 +27,7 @@ from consensus.common.self_checks import invariants as common
 from consensus.common.self_checks.invariants import Timers, support
 from consensus.messages import NULL_DIGEST, Message, NewView, PrePrepare, ViewChange
 from consensus.pbft.core import Core
-from consensus.pbft.new_view import new_view_is_well_formed, select
+from consensus.pbft.new_view import new_view_flaw, select
 from consensus.pbft.normal_case import HELD
 from consensus.pbft.proposing import BATCH, PACE
 from consensus.pbft.slot import Phase, Slot
@@ -211,7 +211,7 @@ def _is_acceptable(core: Core, new_view: NewView) -> bool:
     return (
         select(voters).proposals == tuple((p.sequence, p.digest) for p in new_view.pre_prepares)
         and authentic(new_view)
-        and new_view_is_well_formed(new_view, committee, core.parameters.window, authentic)
+        and not new_view_flaw(new_view, committee, core.parameters.window, authentic)
     )
 
 

@@ -11,9 +11,18 @@ from typing import Any
 
 import msgspec
 
-from consensus.certificates import Accepts, Authentic, VerifyOnce, prepared_certificate_is_valid
+from consensus.certificates import (
+    FLAW_OF_CHANGES,
+    Accepts,
+    Authentic,
+    VerifyOnce,
+    final_flaw,
+    prepared_certificate_flaw,
+    signers_flaw,
+)
 from consensus.limits import MAX_VIEW
 from consensus.messages import NULL_DIGEST, Checkpoint, NewView, PrePrepare, ViewChange
+from consensus.outcomes import Reason
 from consensus.types import Committee, Digest, NodeId, Sequence, View
 
 
@@ -66,63 +75,87 @@ def view_change_is_valid(
     window: int,
     authentic: Authentic,
     proves: Callable[[tuple[Checkpoint, ...], Sequence], bool],
+) -> bool:
+    """Whether a VIEW-CHANGE has no flaw by the shipped rules; ``proves`` judges its checkpoint."""
+
+    def proof_flaw(proof: tuple[Checkpoint, ...], sequence: Sequence) -> Reason | None:
+        return None if proves(proof, sequence) else Reason.INVALID_CHANGE
+
+    return view_change_flaw(message, committee, window, authentic, proof_flaw) is None
+
+
+def view_change_flaw(
+    message: ViewChange,
+    committee: Committee,
+    window: int,
+    authentic: Authentic,
+    proof_flaw: Callable[[tuple[Checkpoint, ...], Sequence], Reason | None],
     accepts: Accepts = lambda _kind, _votes, is_valid: is_valid,
     verify_once: VerifyOnce = lambda _proof, _committee, check: check(),
-) -> bool:
+) -> Reason | None:
     """Check a VIEW-CHANGE's signatures, certificates, and view and sequence ranges (rule 13).
 
-    ``proves`` checks its checkpoint proof, which the previous committee may have signed (rule 27).
-    ``accepts`` has the last word on each certificate, so that a subclass of the replica can
+    ``proof_flaw`` checks its checkpoint proof, which the previous committee may have signed (rule
+    27). ``accepts`` has the last word on each certificate, so that a subclass of the replica can
     override the verdict.
     """
-    if not _is_plausible(message, committee, window, accepts) or not authentic(message):
-        return False
-    is_stable = proves(message.checkpoints, message.stable)
+    if flaw := _range_flaw(message, committee, window, accepts):
+        return flaw
+    if not authentic(message):
+        return Reason.BAD_SIGNATURE
+    flaw = proof_flaw(message.checkpoints, message.stable)
     if message.checkpoints:
-        is_stable = accepts("checkpoint", message.checkpoints, is_stable)
-    if not is_stable:
-        return False
+        flaw = final_flaw(accepts, "checkpoint", message.checkpoints, flaw)
+    if flaw:
+        return flaw
     for certificate in message.prepared:
-        check = partial(prepared_certificate_is_valid, certificate, committee, authentic)
-        if not accepts(
-            "prepared", certificate.prepares, verify_once(certificate, committee, check)
-        ):
-            return False
-    return True
+        check = partial(prepared_certificate_flaw, certificate, committee, authentic)
+        flaw = verify_once(certificate, committee, check)
+        if flaw := final_flaw(accepts, "prepared", certificate.prepares, flaw):
+            return flaw
+    return None
 
 
-def _is_plausible(message: ViewChange, committee: Committee, window: int, accepts: Accepts) -> bool:
+def _range_flaw(
+    message: ViewChange, committee: Committee, window: int, accepts: Accepts
+) -> Reason | None:
     """Check a VIEW-CHANGE's ranges and sizes, before the costlier signatures (rule 32)."""
     if not 0 < message.view <= MAX_VIEW or message.stable < 0 or len(message.prepared) > window:
-        return False
+        return Reason.MALFORMED
     # Sequences must ascend within one window, which bounds the slots that the new view has to fill.
     # A certificate must be of an earlier view than the one requested.
-    last = message.stable
+    last, needed = message.stable, committee.quorum - 1
     for certificate in message.prepared:
-        if not last < certificate.sequence <= message.stable + window:
-            return False
+        if certificate.sequence <= last:
+            return Reason.MALFORMED
+        if certificate.sequence > message.stable + window:
+            return Reason.OUTSIDE_WINDOW
         if not 0 <= certificate.view < message.view:
-            return False
+            return Reason.WRONG_PREPARED_VIEW
         votes = certificate.prepares
-        if len(votes) != committee.quorum - 1 and not accepts("prepared", votes, False):
-            return False
+        if len(votes) != needed and not accepts("prepared", votes, False):
+            return Reason.TOO_FEW_VOTES if len(votes) < needed else Reason.TOO_MANY_VOTES
         last = certificate.sequence
-    return True
+    return None
 
 
-def new_view_is_well_formed(
+def new_view_flaw(
     message: NewView, committee: Committee, window: int, authentic: Authentic
-) -> bool:
-    """Whether a NEW-VIEW names a quorum and has at most ``window`` proposals, all by its sender."""
-    senders = {sender for sender, _ in message.view_changes if sender in committee}
-    if len(senders) != committee.quorum or len(message.view_changes) != len(senders):
-        return False
+) -> Reason | None:
+    """Check that a NEW-VIEW names a quorum, and has at most ``window`` proposals, all by its
+    sender. Whether they follow from the VIEW-CHANGEs is checked once those have arrived."""
+    senders = [sender for sender, _ in message.view_changes]
+    if not senders:
+        return Reason.MISSING_JUSTIFICATION
+    if flaw := signers_flaw(senders, committee, committee.quorum):
+        return FLAW_OF_CHANGES[flaw]
     if len(message.pre_prepares) > window:
-        return False
-    return all(
-        proposal.sender == message.sender and proposal.view == message.view and authentic(proposal)
-        for proposal in message.pre_prepares
-    )
+        return Reason.MALFORMED
+    for proposal in message.pre_prepares:
+        is_own = proposal.view == message.view and proposal.sender == message.sender
+        if not is_own or not authentic(proposal):
+            return Reason.INVALID_INNER_PROPOSAL
+    return None
 
 
 def build_new_view(

@@ -8,7 +8,7 @@ the votes for the next one are there already. Rule numbers refer to ``README.md`
 
 from typing import Final
 
-from consensus.common.ballot import Ballot
+from consensus.common.ballot import Ballot, standing_of
 from consensus.effects import TimerKey
 from consensus.events import Executed
 from consensus.messages import (
@@ -19,6 +19,7 @@ from consensus.messages import (
     PreparedCertificate,
     PrePrepare,
 )
+from consensus.outcomes import Reason
 from consensus.pbft.core import Core
 from consensus.pbft.future import FutureMessages
 from consensus.pbft.slot import COMMITTED, EMPTY, PRE_PREPARED, PREPARED, Slot
@@ -40,13 +41,15 @@ class NormalCase:
 
     # -- PRE-PREPARE (rule 3) ---------------------------------------------------------
 
-    def on_pre_prepare(self, message: PrePrepare) -> None:
+    def on_pre_prepare(self, message: PrePrepare) -> Reason:
         """Accept the primary's proposal if it is valid and the first one for its slot."""
         core = self.core
         accepts = core.accepts_proposal  # refuses every flaw, unless a user has overridden it
         is_out_of_turn = message.sender != core.committee.primary(message.view)
-        if message.sender == core.id or (is_out_of_turn and not accepts(message, "not-the-leader")):
-            return
+        if message.sender == core.id:
+            return Reason.OWN_MESSAGE
+        if is_out_of_turn and not accepts(message, "not-the-leader"):
+            return Reason.NOT_LEADER
         in_active_view = core.active and message.view == core.view
         slot = core.slot(message.sequence) if in_active_view else None
         # A replica accepts one proposal per slot and view. If it voted for a second one, two
@@ -54,33 +57,35 @@ class NormalCase:
         known = slot.pre_prepare if slot is not None else None
         if known is not None:
             if known.digest == message.digest:
-                return
+                return Reason.DUPLICATE
             core.report("conflicting-pre-prepare", known.header, message.header)
             if not accepts(message, "second-proposal"):
-                return
+                return Reason.SECOND_PROPOSAL
         batch = message.batch
-        if batch is None or not core.accepts_batch(message, batch):
-            return  # a relayed bare header must not displace the complete proposal
+        if batch is None:
+            return Reason.MISSING_BLOCK  # a relayed header must not displace the complete proposal
+        if flaw := core.batch_flaw(message, batch):
+            return flaw
         # There is no slot for a proposal of another view, or outside the window. The window keeps a
         # Byzantine primary from filling the log with far-off sequence numbers.
         if slot is None:
-            self._defer(message)
-            return
+            return self._defer(message)
         if not core.authentic(message) and not accepts(message, "bad-signature"):
-            return
+            return Reason.BAD_SIGNATURE
         self._compare_with_first(slot, message)
         # The slot may have been decided already, in an earlier view or by a peer's certificate.
         if slot.decision is not None and slot.decision.digest != message.digest:
-            return
+            return Reason.CONTRADICTS_DECISION
         # Without this check, a Byzantine primary could move the ledger's time far ahead. Clocks
         # differ between replicas, so the proposal is only postponed, not refused.
         if self._is_ahead_of_clock(batch) and not accepts(message, "ahead-of-clock"):
-            self._hold(message)
-            return
+            return self._hold(message)
         # The primary must not be able to invent requests in a client's name.
         is_forged = not all(map(core.requests.known_authentic, batch.requests))
-        if (is_forged and not accepts(message, "forged-request")) or not accepts(message, None):
-            return
+        if is_forged and not accepts(message, "forged-request"):
+            return Reason.FORGED_REQUEST
+        if not accepts(message, None):
+            return Reason.UNACCEPTED_PROPOSAL
         if known is not None:
             self._withdraw_votes(slot, known)
         # Write before voting. A replica that forgot the proposal in a crash could vote for a
@@ -88,6 +93,7 @@ class NormalCase:
         core.persist(AcceptedRecord(message))
         core.pool.mark_selected(batch.requests)
         self.accept(slot, message)
+        return Reason.ACCEPTED
 
     def _withdraw_votes(self, slot: Slot, first: PrePrepare) -> None:
         """Make room for a second proposal, which a user's hook has accepted against the rules."""
@@ -106,21 +112,22 @@ class NormalCase:
     def _is_ahead_of_clock(self, batch: Batch) -> bool:
         return batch.time_us > self.core.clock_us + self.core.parameters.clock_drift_us
 
-    def _hold(self, message: PrePrepare) -> None:
+    def _hold(self, message: PrePrepare) -> Reason:
         """Buffer a proposal until the local clock nears its block time, one per slot (rule 8)."""
-        if message.sequence in self._held or message.batch is None:
-            return
+        if (known := self._held.get(message.sequence)) is not None:
+            return Reason.DUPLICATE if known.digest == message.digest else Reason.SECOND_PROPOSAL
         # Drop entries below the stable checkpoint, so that at most one window is buffered.
         self._held = {n: held for n, held in self._held.items() if n > self.core.stable}
         self._held[message.sequence] = message
         earliest = min(held.batch.time_us for held in self._held.values() if held.batch)
         due = earliest - self.core.parameters.clock_drift_us
         self.core.set_timer(HELD, max(0, due - self.core.clock_us))
+        return Reason.AHEAD_OF_CLOCK
 
     def held_timer_fired(self) -> None:
         held, self._held = self._held, {}
         for message in held.values():
-            self.on_pre_prepare(message)
+            self.core.resume(message, self.on_pre_prepare)
 
     def accept(self, slot: Slot, proposal: PrePrepare) -> None:
         """Accept a proposal that is durable: vote for it, and count votes that arrived earlier."""
@@ -128,6 +135,9 @@ class NormalCase:
         slot.pre_prepare, slot.accepted_us = proposal, core.now_us
         slot.advance(PRE_PREPARED)
         core.milestone("pre-prepare-accepted", proposal.view, proposal.sequence, proposal.digest)
+        if core.observer is not None:
+            slot.prepares.report_early_votes(core, proposal)
+            slot.commits.report_early_votes(core, proposal)
         # The primary sends no PREPARE: its PRE-PREPARE is its vote.
         if proposal.sender != core.id:
             self._vote(Prepare, proposal, slot.prepares)
@@ -146,21 +156,23 @@ class NormalCase:
 
     # -- PREPARE (rule 4) -------------------------------------------------------------
 
-    def on_prepare(self, message: Prepare) -> None:
+    def on_prepare(self, message: Prepare) -> Reason:
         """Count a backup's PREPARE, or buffer it if it is early."""
         core = self.core
         if not core.active or message.view != core.view:
-            self._defer(message)
-            return
+            return self._defer(message)
         # The primary's PRE-PREPARE counts as its vote. With a PREPARE it would count twice, and a
         # certificate would have one signer too few.
         if message.sender == core.committee.primary(message.view):
-            return
+            return Reason.PREPARE_FROM_LEADER
         slot = core.slot(message.sequence)
         if slot is None:
-            self._defer(message)
-        elif slot.prepares.take(message, core):
+            return self._defer(message)
+        reason = slot.prepares.take(message, core)
+        if reason is Reason.ACCEPTED:
+            reason = standing_of(message, slot.pre_prepare)
             self._check_prepared(slot)
+        return reason
 
     def _check_prepared(self, slot: Slot) -> None:
         """Send COMMIT once a quorum backs the slot's proposal (rule 4)."""
@@ -185,19 +197,21 @@ class NormalCase:
 
     # -- COMMIT (rule 5) --------------------------------------------------------------
 
-    def on_commit(self, message: Commit) -> None:
+    def on_commit(self, message: Commit) -> Reason:
         """Count a COMMIT; those of the view last entered count during a view change too."""
         core = self.core
         # The replica may have left this view. Counting is still safe, because it casts no vote: a
         # quorum of COMMITs proves a decision, whoever collects them.
         if message.view != core.slot_view:
-            self._defer(message)
-            return
+            return self._defer(message)
         slot = core.slot(message.sequence)
         if slot is None:
-            self._defer(message)
-        elif slot.commits.take(message, core):
+            return self._defer(message)
+        reason = slot.commits.take(message, core)
+        if reason is Reason.ACCEPTED:
+            reason = standing_of(message, slot.pre_prepare)
             self._check_committed(slot)
+        return reason
 
     def _check_committed(self, slot: Slot) -> None:
         """Decide the slot once it is prepared here and a quorum has sent COMMIT (rule 5)."""
@@ -322,20 +336,25 @@ class NormalCase:
         """Handle the buffered early messages that now fall in the current view and window."""
         core = self.core
         for message in self.future.take(core.view, core.high):
-            if isinstance(message, PrePrepare):
-                self.on_pre_prepare(message)
-            elif isinstance(message, Prepare):
-                self.on_prepare(message)
-            else:
-                self.on_commit(message)
+            core.resume(message, core.route)
 
-    def _defer(self, message: PrePrepare | Prepare | Commit) -> None:
+    def _defer(self, message: PrePrepare | Prepare | Commit) -> Reason:
         """Buffer a message of a later view or window, within its sender's limit (rule 32)."""
         core = self.core
         later_view = message.view > core.slot_view and message.view >= core.view
         this_view = message.view == core.slot_view and core.active
-        later_slot = core.high < message.sequence <= core.high + core.parameters.window
-        in_window = core.stable < message.sequence <= core.high
-        wanted = (later_view and (in_window or later_slot)) or (this_view and later_slot)
-        if wanted and not self.future.is_full(message.sender) and core.may_keep(message):
-            self.future.add(message)
+        if not (later_view or this_view):
+            # The replica's own view comes here only if a crash has interrupted entering it.
+            return Reason.OLD_VIEW if message.view < core.view else Reason.NOT_AWAITED
+        if message.sequence <= core.stable:
+            return Reason.OLD_HEIGHT
+        if message.sequence > core.high + core.parameters.window:
+            return Reason.OUTSIDE_WINDOW
+        if self.future.is_full(message.sender):
+            return Reason.BUFFER_FULL
+        if not core.may_keep(message):
+            return core.why_uncounted(message)
+        known = self.future.add(message)
+        if known is not None:
+            return Reason.DUPLICATE if known.digest == message.digest else Reason.CONFLICTING
+        return Reason.FUTURE_VIEW if later_view else Reason.FUTURE_HEIGHT

@@ -10,9 +10,10 @@ from typing import Final
 
 from consensus.causes import Cause
 from consensus.messages import Checkpoint, NewView, PrePrepare, ViewChange
+from consensus.outcomes import Reason
 from consensus.pbft.core import Core
 from consensus.pbft.equivocation import compare_prepared
-from consensus.pbft.new_view import select, view_change_is_valid
+from consensus.pbft.new_view import select, view_change_flaw
 from consensus.records import NewViewRecord, ViewChangeRecord
 from consensus.types import NodeId, Sequence, View
 
@@ -57,40 +58,44 @@ class ViewChanger:
         core.catch_up.watch()
         self._count()
 
-    def on_view_change(self, message: ViewChange) -> None:
+    def on_view_change(self, message: ViewChange) -> Reason:
         """Keep a valid VIEW-CHANGE for a higher (or the pending) view, one per sender."""
         core = self.core
         if message.uncovered:
-            return  # it carries unsigned data, which a relay may have added (rule 32)
+            return Reason.MALFORMED  # it has unsigned data, which a relay may have added (rule 32)
         # A pending NEW-VIEW may name this message, even if it is too old to be kept below.
-        core.entrance.supply(message)
+        supplied = core.entrance.supply(message)
         if message.view < core.view or (message.view == core.view and core.active):
-            return
+            return supplied or Reason.OLD_VIEW
         known = self.received.get(message.sender)
-        if known is not None and known.view >= message.view:
-            if known.view == message.view and known.digest_bytes != message.digest_bytes:
-                core.report("conflicting-view-change", known, message)
-            return
-        if not self.is_valid(message):
-            return
+        if known is not None and known.view > message.view:
+            return supplied or Reason.SUPERSEDED
+        if known is not None and known.view == message.view:
+            if known.digest_bytes == message.digest_bytes:
+                return supplied or Reason.DUPLICATE
+            core.report("conflicting-view-change", known, message)
+            return supplied or Reason.CONFLICTING
+        if flaw := self.flaw_of(message):
+            return flaw
         compare_prepared(core, message, self.received.values())
         self.received[message.sender] = message
         self._join()
         self._count()
+        return Reason.ACCEPTED
 
-    def is_valid(self, message: ViewChange) -> bool:
+    def flaw_of(self, message: ViewChange) -> Reason | None:
         core = self.core
 
-        def proves(proof: tuple[Checkpoint, ...], sequence: Sequence) -> bool:
-            check = partial(core.valid_stable_proof, proof, sequence)
+        def proof_flaw(proof: tuple[Checkpoint, ...], sequence: Sequence) -> Reason | None:
+            check = partial(core.stable_proof_flaw, proof, sequence)
             return core.verify_once(message, core.configurations.at(sequence), check)
 
-        return view_change_is_valid(
+        return view_change_flaw(
             message,
             core.committee,
             core.parameters.window,
             core.authentic,
-            proves,
+            proof_flaw,
             core.accepts_certificate,
             core.verify_once,
         )

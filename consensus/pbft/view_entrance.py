@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from consensus.causes import Cause
+from consensus.certificates import final_flaw
 from consensus.common.answers import Answers
 from consensus.limits import MAX_VIEW
 from consensus.messages import (
@@ -25,8 +26,9 @@ from consensus.messages import (
     PrePrepare,
     ViewChange,
 )
+from consensus.outcomes import Reason
 from consensus.pbft.core import Core
-from consensus.pbft.new_view import Selection, new_view_is_well_formed, select
+from consensus.pbft.new_view import Selection, new_view_flaw, select
 from consensus.records import AcceptedRecord, NewViewRecord
 from consensus.types import Digest, NodeId, Sequence, View
 
@@ -42,6 +44,8 @@ class PendingNewView:
         self.batches: dict[Digest, Batch] = {}
         self.received_us: int | None = None
         """Local time at which a peer's NEW-VIEW arrived; kept only for the invariants."""
+        self.reported: Reason | None = None
+        """The outcome so far, for observers; None until the first check of the NEW-VIEW ends."""
 
 
 class Entrance:
@@ -75,37 +79,41 @@ class Entrance:
 
     # -- the backups (rule 15) --------------------------------------------------------
 
-    def receive(self, message: NewView) -> None:
+    def receive(self, message: NewView) -> Reason:
         """Note a NEW-VIEW for the invariants, and handle it."""
         # The invariants require `offered` to be handled. But if this primary has a NEW-VIEW pending
         # already, a correct replica may drop either of the two.
         self.offered = None if message.sender in self.entries else message
-        self.on_new_view(message)
+        return self.on_new_view(message)
 
-    def on_new_view(self, message: NewView) -> None:
+    def on_new_view(self, message: NewView) -> Reason:
         """Check a NEW-VIEW's form, then collect the VIEW-CHANGEs that it names."""
         core = self.core
-        if message.sender != core.committee.primary(message.view) or message.sender == core.id:
-            return
+        if message.sender != core.committee.primary(message.view):
+            return Reason.NOT_LEADER
+        if message.sender == core.id:
+            return Reason.OWN_MESSAGE
         # Never go back below a view that this replica has requested. Its VIEW-CHANGE for that view
         # is already signed, and would not show what it prepared in the lower one.
-        if not core.view <= message.view <= MAX_VIEW or (core.active and message.view == core.view):
-            return
-        if message.uncovered:
-            # It has data that its signature doesn't cover. A relay may have added that, so drop the
-            # message without accusing the primary.
-            return
+        if message.view < core.view or (core.active and message.view == core.view):
+            return Reason.OLD_VIEW
+        # A relay may have added data that the signature doesn't cover, so drop such a message
+        # without accusing the primary.
+        if message.view > MAX_VIEW or message.uncovered:
+            return Reason.MALFORMED
         held = self.entries.get(message.sender)
-        if held is not None and held.new_view.view >= message.view:
-            known = held.new_view
-            if known.view == message.view and known.digest_bytes != message.digest_bytes:
-                core.report("conflicting-new-view", known, message)
-            return
+        if held is not None and held.new_view.view > message.view:
+            return Reason.SUPERSEDED
+        if held is not None and held.new_view.view == message.view:
+            if held.new_view.digest_bytes == message.digest_bytes:
+                return Reason.DUPLICATE
+            core.report("conflicting-new-view", held.new_view, message)
+            return Reason.CONFLICTING
         if not core.authentic(message):
-            return
-        if not self._is_well_formed(message):
+            return Reason.BAD_SIGNATURE
+        if flaw := self._form_flaw(message):
             self._refuse(message)
-            return
+            return flaw
         entry = self.entries[message.sender] = PendingNewView(message)
         entry.received_us = core.now_us
         for sender, digest in message.view_changes:
@@ -114,17 +122,23 @@ class Entrance:
                 entry.view_changes[sender] = known_change
         self._fetch(entry)
         self.check_entries()
+        entry.reported = entry.reported or Reason.AWAITS_DATA
+        return entry.reported
 
     def made(self, new_view: NewView, voters: list[ViewChange]) -> None:
         """Validate and enter this replica's own NEW-VIEW like any other."""
         self.entries[self.core.id] = PendingNewView(new_view, voters)
         self.check_entries()
 
-    def _is_well_formed(self, message: NewView) -> bool:
+    def _form_flaw(self, message: NewView) -> Reason | None:
         core = self.core
-        return new_view_is_well_formed(
-            message, core.committee, core.parameters.window, core.authentic
-        )
+        return new_view_flaw(message, core.committee, core.parameters.window, core.authentic)
+
+    def _conclude(self, entry: PendingNewView, reason: Reason) -> None:
+        """Note a NEW-VIEW's outcome, and report it if the message has had to wait."""
+        if entry.reported is Reason.AWAITS_DATA:
+            self.core.resolved(entry.new_view, entry.new_view, reason)
+        entry.reported = reason
 
     def _refuse(self, message: NewView, proofs: tuple[ViewChange, ...] = ()) -> None:
         """Report an invalid NEW-VIEW, and give up on its view if that is the pending one.
@@ -145,8 +159,9 @@ class Entrance:
         """Drop NEW-VIEWs for views up to ``view``."""
         self.entries = {s: e for s, e in self.entries.items() if e.new_view.view > view}
 
-    def supply(self, message: ViewChange) -> None:
-        """Pass a received VIEW-CHANGE to the pending NEW-VIEWs that reference it."""
+    def supply(self, message: ViewChange) -> Reason | None:
+        """Pass a received VIEW-CHANGE to the pending NEW-VIEWs that reference it. Return its
+        outcome there, or None if none does."""
         core = self.core
         wanting = [
             entry
@@ -155,14 +170,17 @@ class Entrance:
             and (message.sender, message.digest_bytes) in entry.new_view.view_changes
         ]
         if not wanting:
-            return
-        if core.views.is_valid(message):
+            return None
+        flaw = core.views.flaw_of(message)
+        if flaw is None:
             for entry in wanting:
                 entry.view_changes[message.sender] = message
             self.check_entries()
         elif core.authentic(message):
             for entry in wanting:  # its primary counted an invalid VIEW-CHANGE
+                self._conclude(entry, Reason.INVALID_CHANGE)
                 self._refuse(entry.new_view, (message,))
+        return flaw or Reason.ACCEPTED
 
     def fetch_missing(self) -> None:
         """Ask for everything that the NEW-VIEWs name and this replica lacks."""
@@ -201,7 +219,7 @@ class Entrance:
 
     # -- serving fetch requests --------------------------------------------------------
 
-    def on_fetch_view_change(self, message: FetchViewChange) -> None:
+    def on_fetch_view_change(self, message: FetchViewChange) -> Reason:
         core, began = self.core, self.core.current_view.began
         candidates = (
             *(() if began is None else began.view_changes),
@@ -210,23 +228,29 @@ class Entrance:
         )
         for known in candidates:
             if known is not None and known.digest_bytes == message.digest:
-                if core.authentic(message) and self._is_within_rate_limit(
-                    message.sender, message.digest
-                ):
-                    core.send(message.sender, known)
-                return
+                if not core.authentic(message):
+                    return Reason.BAD_SIGNATURE
+                if not self._is_within_rate_limit(message.sender, message.digest):
+                    return Reason.RATE_LIMITED
+                core.send(message.sender, known)
+                return Reason.ACCEPTED
+        return Reason.UNANSWERED
 
-    def on_fetch_batch(self, message: FetchBatch) -> None:
+    def on_fetch_batch(self, message: FetchBatch) -> Reason:
         core = self.core
         slot = core.slots.get(message.sequence)
         batch = slot.known_batch(message.digest) if slot is not None else None
-        if batch is None or not core.authentic(message):
-            return
+        if batch is None:
+            return Reason.UNANSWERED
+        if not core.authentic(message):
+            return Reason.BAD_SIGNATURE
         if not self._is_within_rate_limit(message.sender, (message.sequence, message.digest)):
-            return
+            return Reason.RATE_LIMITED
         reply = core.sign(BatchReply(*core.origin, message.sequence, batch))
-        if reply is not None:
-            core.send(message.sender, reply)
+        if reply is None:
+            return Reason.UNANSWERED
+        core.send(message.sender, reply)
+        return Reason.ACCEPTED
 
     def _is_within_rate_limit(self, asker: NodeId, what: Any) -> bool:
         """Whether a peer's request for a batch or VIEW-CHANGE is within its rate limit."""
@@ -234,13 +258,16 @@ class Entrance:
         limit = 2 * (core.committee.n + core.parameters.window)
         return self._answers.allow(asker, what, core.now_us, limit)
 
-    def on_batch(self, message: BatchReply) -> None:
+    def on_batch(self, message: BatchReply) -> Reason:
         """Accept a fetched batch if its digest matches one that a NEW-VIEW needs."""
         digest = message.batch.digest
+        reason = Reason.NOT_AWAITED
         for entry in self.entries.values():
             if entry.selection and (message.sequence, digest) in entry.selection.proposals:
                 entry.batches[digest] = message.batch
+                reason = Reason.UNVERIFIED
         self.check_entries()
+        return reason
 
     # -- entering a view --------------------------------------------------------------
 
@@ -261,10 +288,13 @@ class Entrance:
             voters = tuple(entry.view_changes[s] for s, _ in entry.new_view.view_changes)
             selection = select(voters)
             offered = tuple((p.sequence, p.digest) for p in entry.new_view.pre_prepares)
-            wrong_view = any(vc.view != entry.new_view.view for vc in voters)
-            is_bogus = wrong_view or offered != selection.proposals
-            if not core.accepts_certificate("new-view", voters, not is_bogus):
-                core.refuse(entry.new_view, "invalid-certificate")
+            flaw = None
+            if any(vc.view != entry.new_view.view for vc in voters):
+                flaw = Reason.MISMATCHED_CHANGE
+            elif offered != selection.proposals:
+                flaw = Reason.NOT_HIGHEST_PREPARED
+            if flaw := final_flaw(core.accepts_certificate, "new-view", voters, flaw):
+                self._conclude(entry, flaw)
                 self._refuse(entry.new_view, voters)
                 return
             # Use the offered proposals. They differ from the computed ones only if a subclass has
@@ -274,6 +304,7 @@ class Entrance:
                 # The proposals follow correctly from the VIEW-CHANGEs, so the primary is not to
                 # blame. More than f validators must have signed false votes (rule 34).
                 core.halt(f"NEW-VIEW for {entry.new_view.view} contradicts what was executed")
+                self._conclude(entry, Reason.CONTRADICTS_DECISION)
                 return
             entry.selection = selection
             self._fetch(entry)
@@ -304,6 +335,7 @@ class Entrance:
         """Persist and enter the view, then agree on its re-proposals (rules 15 and 23)."""
         core = self.core
         new_view = entry.new_view
+        self._conclude(entry, Reason.ACCEPTED)
         batches = {
             sequence: self._batch(entry, sequence, digest)
             for sequence, digest in selection.proposals

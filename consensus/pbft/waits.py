@@ -11,7 +11,7 @@ To cost nothing during a run, this module keeps no state and reads other compone
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from consensus.certificates import prepared_certificate_is_valid
+from consensus.certificates import prepared_certificate_flaw
 from consensus.common.state_transfer import MANIFEST
 from consensus.common.waits import Halted, Idle
 from consensus.messages import Vote
@@ -152,7 +152,7 @@ def _own_view_change_flaw(core: Core) -> str:
     if not core.valid_stable_proof(own.checkpoints, own.stable):
         return "has a C that doesn't prove its checkpoint"
     for certificate in own.prepared:
-        if not prepared_certificate_is_valid(certificate, core.committee, core.authentic):
+        if prepared_certificate_flaw(certificate, core.committee, core.authentic):
             return f"has no valid certificate for slot {certificate.sequence} in P"
     return "has a P beyond its window or its view"
 

@@ -10,14 +10,16 @@ from collections.abc import Collection
 from functools import partial
 from typing import Final
 
-from consensus.common.ballot import Ballot, compare
+from consensus.certificates import final_flaw
+from consensus.common.ballot import Ballot, compare, standing_of
 from consensus.effects import TimerKey
 from consensus.events import Executed
 from consensus.messages import Batch
+from consensus.outcomes import Reason
 from consensus.qbft.core import Core
 from consensus.qbft.early import EarlyMessages, HeightMessage
 from consensus.qbft.height import Height, Passed, Prepared
-from consensus.qbft.justification import is_justified
+from consensus.qbft.justification import justification_flaw
 from consensus.qbft.messages import Commit, Prepare, Proposal, Seals
 from consensus.qbft.records import AcceptedRecord, PreparedRecord
 from consensus.types import Sequence, View
@@ -49,53 +51,57 @@ class Agreement:
         """Whether agreement on the current block height may run and has no decision yet."""
         return self.core.is_open and self._decided is None
 
-    def is_due(self, message: HeightMessage) -> bool:
-        """Whether ``message`` is for the undecided height. An early one is buffered (rule 14)."""
+    def why_not_due(self, message: HeightMessage) -> Reason | None:
+        """Return None if ``message`` is for the undecided height, and for no past round. Otherwise
+        return its outcome; an early one is buffered (rule 14)."""
         if message.sequence < self.core.height:
-            return False
+            return Reason.OLD_HEIGHT
         if self.early.is_early(message):
-            self.early.keep(message)
-            return False
-        return self._decided is None
+            return self.early.keep(message)
+        if self._decided is not None:
+            return Reason.OLD_HEIGHT
+        return Reason.OLD_VIEW if message.view < self.core.view else None
 
     # -- PROPOSAL (rule 4) --------------------------------------------------------------
 
-    def on_proposal(self, message: Proposal) -> None:
+    def on_proposal(self, message: Proposal) -> Reason:
         """Accept the first valid proposal of this round, or follow one into a later round."""
         core = self.core
-        if not self.is_due(message) or message.view < core.view:
-            return
+        if reason := self.why_not_due(message):
+            return reason
         accepts = core.accepts_proposal  # refuses every flaw, unless a user has overridden it
         is_out_of_turn = message.sender != core.proposer_in(message.view)
         if is_out_of_turn and not accepts(message, "not-the-leader"):
-            return
+            return Reason.NOT_LEADER
         known = self.current.proposal if message.view == core.view else None
         if known is not None:
             if known.digest == message.digest:
-                return
+                return Reason.DUPLICATE
             core.report("conflicting-proposal", known.header, message.header)
             if not accepts(message, "second-proposal"):
-                return
+                return Reason.SECOND_PROPOSAL
         batch = message.batch
-        if batch is None or not core.accepts_batch(message, batch):
-            return  # a relay may have stripped or replaced the block
+        if batch is None:
+            return Reason.MISSING_BLOCK  # a relay may have stripped it
+        if flaw := core.batch_flaw(message, batch):
+            return flaw
         if not core.authentic(message) and not accepts(message, "bad-signature"):
-            return
+            return Reason.BAD_SIGNATURE
         if message.view == core.view:
             self._compare_with_first(message)
         # After round 0, a block may already have been decided in an earlier round. The proposal's
         # ROUND-CHANGEs must prove that it doesn't replace such a block.
-        check = partial(is_justified, message, core.committee, core.authentic)
-        is_valid = core.verify_once(message, core.committee, check) if message.changes else check()
+        check = partial(justification_flaw, message, core.committee, core.authentic)
+        flaw = core.verify_once(message, core.committee, check) if message.changes else check()
         if message.view > 0:
-            is_valid = core.accepts_certificate("new-view", message.changes, is_valid)
-        if not is_valid:
-            core.refuse(message, "invalid-certificate")
-        if not is_valid or not self._accepts_time(message, batch):
-            return
+            flaw = final_flaw(core.accepts_certificate, "new-view", message.changes, flaw)
+        if reason := flaw or self._time_flaw(message, batch):
+            return reason
         is_forged = not all(map(core.requests.known_authentic, batch.requests))
-        if (is_forged and not accepts(message, "forged-request")) or not accepts(message, None):
-            return
+        if is_forged and not accepts(message, "forged-request"):
+            return Reason.FORGED_REQUEST
+        if not accepts(message, None):
+            return Reason.UNACCEPTED_PROPOSAL
         core.preexecution.execute(batch)
         # Write before voting, or a crash could make this replica vote for a second block in this
         # round.
@@ -107,21 +113,23 @@ class Agreement:
         if message.view > core.view:
             core.rounds.enter(message.view)
         self.accept(message)
+        return Reason.ACCEPTED
 
-    def _accepts_time(self, proposal: Proposal, batch: Batch) -> bool:
-        """Whether the block's time is acceptable now. A block that is ahead of the local clock is
+    def _time_flaw(self, proposal: Proposal, batch: Batch) -> Reason | None:
+        """Check that the block's time is acceptable now. A block ahead of the local clock is
         postponed, or refused under the option ``max_clock_lead`` (rule 22)."""
         core = self.core
         accepts = core.accepts_proposal
         if core.options.max_clock_lead_us is not None:
             if core.schedule.is_too_soon(batch) and not accepts(proposal, "too-soon"):
-                return False
-            return not core.schedule.is_ahead(batch) or accepts(proposal, "ahead-of-clock")
+                return Reason.TOO_SOON
+            if core.schedule.is_ahead(batch) and not accepts(proposal, "ahead-of-clock"):
+                return Reason.TOO_FAR_AHEAD
+            return None
         is_ahead = batch.time_us > core.clock_us + core.parameters.clock_drift_us
         if is_ahead and not accepts(proposal, "ahead-of-clock"):
-            self._hold(proposal, batch)
-            return False
-        return True
+            return self._hold(proposal, batch)
+        return None
 
     def _withdraw_votes(self, first: Proposal) -> None:
         """Make room for a second proposal, which a user's hook has accepted against the rules."""
@@ -141,19 +149,22 @@ class Agreement:
         elif current.offered.digest != proposal.digest:
             self.core.report("conflicting-proposal", current.offered.header, proposal.header)
 
-    def _hold(self, message: Proposal, batch: Batch) -> None:
+    def _hold(self, message: Proposal, batch: Batch) -> Reason:
         """Buffer the latest round's proposal until the local clock nears its block time."""
         core, held = self.core, self._held
         if held is not None and (held.sequence, held.view) >= (message.sequence, message.view):
-            return
+            if held.slot() != message.slot():
+                return Reason.SUPERSEDED
+            return Reason.DUPLICATE if held.digest == message.digest else Reason.SECOND_PROPOSAL
         self._held = message
         core.set_timer(HELD, batch.time_us - core.parameters.clock_drift_us - core.clock_us)
+        return Reason.AHEAD_OF_CLOCK
 
     def held_timer_fired(self) -> None:
         """Handle the postponed proposal, whose block time is now acceptable."""
         held, self._held = self._held, None
         if held is not None:
-            self.on_proposal(held)
+            self.core.resume(held, self.on_proposal)
 
     def accept(self, proposal: Proposal) -> None:
         """Accept a proposal that is durable, and vote for it."""
@@ -161,6 +172,9 @@ class Agreement:
         self.current.proposal, self.current.accepted_us = proposal, core.now_us
         if proposal.batch is not None:
             core.pool.mark_selected(proposal.batch.requests)
+        if core.observer is not None:
+            self.current.prepares.report_early_votes(core, proposal)
+            self.current.commits[self.current.view].report_early_votes(core, proposal)
         core.proposer.accepted()
         core.rounds.accepted()
         core.milestone("pre-prepare-accepted", proposal.view, proposal.sequence, proposal.digest)
@@ -168,26 +182,36 @@ class Agreement:
 
     # -- PREPARE and COMMIT (rules 5 and 6) -----------------------------------------------
 
-    def on_vote(self, message: Prepare | Commit) -> None:
+    def on_vote(self, message: Prepare | Commit) -> Reason:
         """Count a vote, even for the last decided height, to detect double voting (rule 15)."""
         core, height = self.core, self.current
         if message.sequence < core.height:
             if self.passed.height is None:
-                return
+                return Reason.OLD_HEIGHT
             height = self.passed.height
         elif self.early.is_early(message):
-            self.early.keep(message)
-            return
-        ballot = height.ballot(message) if message.sequence == height.sequence else None
-        if ballot is not None and ballot.take(message, core):
-            if height is self.current:
-                core.gossip.relay(message)
-            # A COMMIT without its sender's PREPARE suggests lost messages, which flow control must
-            # know.
-            is_commit = type(message) is Commit and message.view == height.view
-            if is_commit and core.committee.position(message.sender) not in height.prepares.votes:
-                core.pacer.lost()
-            self.advance()
+            return self.early.keep(message)
+        if message.sequence != height.sequence:
+            return Reason.OLD_HEIGHT
+        is_current = height is self.current
+        ballot = height.ballot(message)
+        if ballot is None:
+            return Reason.OLD_VIEW if is_current else Reason.OLD_HEIGHT
+        reason = ballot.take(message, core)
+        if reason is not Reason.ACCEPTED:
+            return reason
+        if is_current:
+            reason = standing_of(message, height.accepted_in(message.view))
+            core.gossip.relay(message)
+        else:
+            reason = Reason.OLD_HEIGHT
+        # A COMMIT without its sender's PREPARE suggests lost messages, which flow control must
+        # know.
+        is_commit = type(message) is Commit and message.view == height.view
+        if is_commit and core.committee.position(message.sender) not in height.prepares.votes:
+            core.pacer.lost()
+        self.advance()
+        return reason
 
     def compare(self, shown: tuple[Prepare, ...]) -> None:
         """Report members that voted twice: their PREPARE in a peer's certificate (``shown``)

@@ -7,6 +7,7 @@ Its messages are handled once this replica gets there. The buffer has a limit fo
 from typing import Final
 
 from consensus.common.future import FutureMessages
+from consensus.outcomes import Reason
 from consensus.qbft.core import Core
 from consensus.qbft.messages import Commit, Prepare, Proposal, RoundChange
 
@@ -31,16 +32,24 @@ class EarlyMessages:
             return message.sequence >= core.height
         return isinstance(message, Prepare | Commit) and message.view > core.view
 
-    def keep(self, message: HeightMessage) -> None:
+    def keep(self, message: HeightMessage) -> Reason:
         """Buffer a verified early message, unless its sender's buffer is full."""
         core, known = self.core, self.kept.known(message)
         if known is not None:
             if known.digest_bytes != message.digest_bytes:
                 core.report(f"conflicting-{message.TYPE}", _statement(known), _statement(message))
-            return
-        near = message.sequence <= core.height + core.limits.heights_ahead
-        if near and not self.kept.is_full(message.sender) and core.may_keep(message):
-            self.kept.add(message)
+                return Reason.CONFLICTING
+            return Reason.DUPLICATE
+        height = core.height
+        if message.sequence > height + core.limits.heights_ahead:
+            return Reason.OUTSIDE_WINDOW
+        if self.kept.is_full(message.sender):
+            return Reason.BUFFER_FULL
+        if not core.may_keep(message):
+            return core.why_uncounted(message)
+        self.kept.add(message)
+        is_open = message.sequence == height and core.is_open
+        return Reason.FUTURE_VIEW if is_open else Reason.FUTURE_HEIGHT
 
     def drop_distant(self) -> None:
         """Drop messages that are too far ahead, after a state transfer has lowered the height.
@@ -57,7 +66,7 @@ class EarlyMessages:
         for kind in ORDER:
             for message in due:
                 if type(message) is kind:
-                    self.core.route(message)
+                    self.core.resume(message, self.core.route)
 
 
 def _statement(message: HeightMessage) -> HeightMessage:

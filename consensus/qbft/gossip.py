@@ -18,6 +18,7 @@ from typing import Final
 from consensus.certificates import in_mask
 from consensus.effects import Broadcast, SupplyBlocks
 from consensus.messages import Checkpoint, Message, Status
+from consensus.outcomes import Reason
 from consensus.qbft.core import Core
 from consensus.qbft.messages import RoundChange
 from consensus.types import NodeId, Sequence
@@ -80,7 +81,7 @@ class Gossip:
             self._announced[sender] = core.executed
             core.out.append(SupplyBlocks(sender, sequence, core.executed))
 
-    def on_checkpoint(self, message: Checkpoint) -> None:
+    def on_checkpoint(self, message: Checkpoint) -> Reason:
         """Relay a CHECKPOINT if it is new and validly signed, and then process it as usual."""
         # ``core.high`` is PBFT's high watermark: the highest height that is accepted at present.
         core = self.core
@@ -92,7 +93,7 @@ class Gossip:
         ):
             self._checkpoints[message.sender] = message.sequence
             self.relay(message)
-        core.checkpoints.on_checkpoint(message)
+        return core.checkpoints.on_checkpoint(message)
 
     def resend(self, before: Status, now: Status) -> None:
         """Send a peer at the same height the other validators' messages that it has missed.

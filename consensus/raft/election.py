@@ -9,6 +9,7 @@ simulator's checks.
 from collections.abc import Callable
 from typing import Final
 
+from consensus.outcomes import Reason
 from consensus.raft import claims
 from consensus.raft.core import Core, Role
 from consensus.raft.messages import RequestVote, VoteReply
@@ -46,11 +47,17 @@ class Election:
             core.send(peer, RequestVote, last.index, last_term=last.term, pre_vote=pre_vote)
         self._count(core.env.id)
 
-    def on_reply(self, reply: VoteReply) -> None:
+    def on_reply(self, reply: VoteReply) -> Reason:
         """Count a vote or pre-vote of the current term, if it is the kind that was requested."""
         asked_as = Role.PRE_CANDIDATE if reply.pre_vote else Role.CANDIDATE
-        if reply.granted and self._core.role is asked_as:
-            self._count(reply.sender)
+        if self._core.role is not asked_as:
+            return Reason.NOT_AWAITED
+        if not reply.granted:
+            return Reason.VOTE_DENIED
+        if reply.sender in self.votes:
+            return Reason.DUPLICATE
+        self._count(reply.sender)
+        return Reason.ACCEPTED
 
     def _count(self, voter: NodeId) -> None:
         self.votes.add(voter)
@@ -63,10 +70,11 @@ class Election:
 
     # The voter
 
-    def on_request(self, request: RequestVote) -> None:
+    def on_request(self, request: RequestVote) -> Reason:
         """Answer a candidate. A pre-vote promises nothing, so it changes no state (rule 5)."""
         core, pre_vote = self._core, request.pre_vote
-        granted = self._may_grant(request) and self._is_up_to_date(request)
+        may_grant = self._may_grant(request)
+        granted = may_grant and self._is_up_to_date(request)
         if granted and not pre_vote:
             self._log.set_term_and_vote(self._log.term, request.sender)
             core.await_leader(Role.FOLLOWER)
@@ -77,6 +85,9 @@ class Election:
         core.send(
             request.sender, VoteReply, request.sequence, term, pre_vote=pre_vote, granted=granted
         )
+        if may_grant:
+            return Reason.ACCEPTED if granted else Reason.LOG_BEHIND
+        return Reason.OLD_VIEW if request.view < term else Reason.ALREADY_VOTED
 
     def _may_grant(self, request: RequestVote) -> bool:
         """Whether the request is of no earlier term, and the vote is still free (rules 2, 7)."""

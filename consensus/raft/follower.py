@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from consensus.outcomes import Reason
 from consensus.raft import claims
 from consensus.raft.core import Core
 from consensus.raft.messages import AppendEntries, AppendReply
@@ -14,16 +15,17 @@ class Follower:
         self._core: Final = core
         self._log: Final = core.log
 
-    def on_append(self, append: AppendEntries) -> None:
+    def on_append(self, append: AppendEntries) -> Reason:
         """Store the entries if they are the current leader's and connect to the log."""
         if append.view < self._log.term:
             self._reject(append)
-            return
+            return Reason.OLD_VIEW
         self._core.accept_leader(append.sender)
         if self._log.contains(append.sequence, append.previous_term):
             self._accept(append)
-        else:
-            self._reject(append)
+            return Reason.ACCEPTED
+        self._reject(append)
+        return Reason.LOG_MISMATCH
 
     def _accept(self, append: AppendEntries) -> None:
         for entry in append.entries:

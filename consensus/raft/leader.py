@@ -11,6 +11,7 @@ import msgspec
 from consensus.declaration import LEADER_ELECTED
 from consensus.effects import AwaitSync, Milestone, SetTimer
 from consensus.messages import NULL_BATCH, Batch
+from consensus.outcomes import Reason
 from consensus.raft import claims
 from consensus.raft.core import Core, Role
 from consensus.raft.log import Entry
@@ -107,16 +108,18 @@ class Leader:
 
     # Replies
 
-    def on_reply(self, reply: AppendReply) -> None:
+    def on_reply(self, reply: AppendReply) -> Reason:
         """Handle a follower's reply of the current term."""
         if self._core.role is not Role.LEADER:
-            return
+            return Reason.NOT_AWAITED
         progress = self.progress[reply.sender]
         progress.is_active = True
         if not reply.success:
-            self._back_up(reply, progress)
-        elif reply.match_index <= self._log.last.index:  # only a Byzantine follower claims more
-            self._acknowledge(reply, progress)
+            return self._back_up(reply, progress)
+        if reply.match_index > self._log.last.index:
+            return Reason.MALFORMED  # only a Byzantine follower claims more than the leader has
+        self._acknowledge(reply, progress)
+        return Reason.ACCEPTED
 
     def _acknowledge(self, reply: AppendReply, progress: Progress) -> None:
         """Record a follower's progress; a late reply never reduces it (rule 13)."""
@@ -126,12 +129,14 @@ class Leader:
         self._replicate(reply.sender)
         self._advance_commit_index()
 
-    def _back_up(self, reply: AppendReply, progress: Progress) -> None:
+    def _back_up(self, reply: AppendReply, progress: Progress) -> Reason:
         """Retry a follower from an earlier index, unless its rejection is stale (rule 13)."""
         if progress.match_index < reply.sequence < progress.next_index:
             guess = min(reply.match_index, reply.sequence - 1)
             progress.probe_after(max(progress.match_index, guess))
             self._probe(reply.sender)
+            return Reason.ACCEPTED
+        return Reason.SUPERSEDED
 
     def _advance_commit_index(self) -> None:
         """Commit what a majority has on disk, if it ends with an entry of this term (rule 14)."""

@@ -6,6 +6,7 @@
 from collections.abc import Iterator
 from typing import ClassVar, Final
 
+from consensus.common.reception import Reception
 from consensus.common.submitter import RESUBMIT, Submitter
 from consensus.declaration import Declaration
 from consensus.declaring.opaque import OpaqueDeclaration
@@ -13,6 +14,7 @@ from consensus.effects import Effect, SetTimer, TimerKey, timer_name
 from consensus.events import Boot, Event, Executed, LinkChanged, Receive, TimerFired
 from consensus.idle import Idle
 from consensus.messages import Batch, Message, Request
+from consensus.outcomes import OutcomeObserver, Reason
 from consensus.protocol import Environment
 from consensus.raft import claims
 from consensus.raft.core import ELECTION, Core, Role
@@ -36,7 +38,7 @@ class Requests(Submitter):
         return self.forward()
 
 
-class Replica:
+class Replica(Reception):
     """One validator's Raft state machine; implements ``consensus.protocol.ConsensusProtocol``."""
 
     DECLARATION: ClassVar[Declaration] = OpaqueDeclaration(
@@ -58,6 +60,8 @@ class Replica:
     stable: Final = 0
 
     def __init__(self, environment: Environment) -> None:
+        super().__init__()
+        self._outcome_observer: OutcomeObserver | None = None
         self.committee: Final = environment.committee
         self.core: Final = Core(environment)
         self.core.before_signing = self.before_signing
@@ -98,13 +102,26 @@ class Replica:
         """Override this to change whether a peer's ``VoteReply`` or ``AppendReply`` counts."""
         return vote.view == self.view
 
+    def report_outcomes_to(self, observer: OutcomeObserver) -> None:
+        self._outcome_observer = observer
+
     def handle(self, event: Event) -> list[Effect]:
         core = self.core
         match event:
-            case Receive(message=Rpc() as rpc) if self._is_authentic(rpc):
-                self._on_rpc(rpc)
-            case Receive(message=Request() as request):
-                core.effects.extend(self._requests.add(request))
+            case Receive(message=arrived):
+                message = self._screened(arrived) if self.screens_messages else arrived
+                match message:
+                    case Rpc():
+                        reason = self._sender_flaw(message) or self._on_rpc(message)
+                    case Request():
+                        reason, effects = self._requests.admit(message)
+                        core.effects.extend(effects)
+                    case None:
+                        reason = Reason.DROPPED_BY_HOOK
+                    case _:
+                        reason = Reason.MALFORMED
+                if self._outcome_observer is not None:
+                    self._outcome_observer.on_received(arrived, message or arrived, reason)
             case TimerFired(forced="election"):
                 self._election.start()  # even if the lease, its first stage, has not run out
             case TimerFired(key=key):
@@ -132,34 +149,37 @@ class Replica:
         if core.log.term == 0 and core.env.id == self.committee.ids[0]:
             core.emit(SetTimer(ELECTION, core.heartbeat_us))  # once the connections are open
 
-    def _is_authentic(self, rpc: Rpc) -> bool:
+    def _sender_flaw(self, rpc: Rpc) -> Reason | None:
         env = self.core.env
-        if rpc.chain != env.chain or rpc.sender not in self.core.peers:
-            return False
+        if rpc.chain != env.chain:
+            return Reason.WRONG_CHAIN
+        if rpc.sender not in self.core.peers:
+            return Reason.OWN_MESSAGE if rpc.sender == env.id else Reason.NOT_A_MEMBER
         key = self.committee.public_key(rpc.sender)
         if env.verifier.verify(key, rpc.signing_bytes, rpc.signature):
-            return True
+            return None
         env.reject("bad-signature")
-        return False
+        return Reason.BAD_SIGNATURE
 
-    def _on_rpc(self, rpc: Rpc) -> None:
+    def _on_rpc(self, rpc: Rpc) -> Reason:
         """Adopt a higher term (rules 1 and 5), and drop replies of a lower one (rule 2)."""
         core = self.core
         # While the leader is alive, ignore candidates, so that one with a bad link can't depose it.
         if isinstance(rpc, RequestVote) and core.leader and rpc.view >= core.log.term:
-            return  # rule 8
+            return Reason.LEADER_ALIVE  # rule 8
         is_pre_vote = isinstance(rpc, RequestVote) and rpc.pre_vote
         if rpc.view > core.log.term and not is_pre_vote:
             core.enter_term(rpc.view)
         match rpc:
             case AppendEntries():
-                self._follower.on_append(rpc)
+                return self._follower.on_append(rpc)
             case AppendReply() if self.counts_vote(rpc):
-                self._leader.on_reply(rpc)
+                return self._leader.on_reply(rpc)
             case RequestVote():
-                self._election.on_request(rpc)
+                return self._election.on_request(rpc)
             case VoteReply() if self.counts_vote(rpc):
-                self._election.on_reply(rpc)
+                return self._election.on_reply(rpc)
+        return Reason.OLD_VIEW if rpc.view < core.log.term else Reason.UNCOUNTED_VOTE
 
     def _on_timer(self, now_us: int, key: TimerKey) -> None:
         if key == HEARTBEAT:

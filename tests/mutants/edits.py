@@ -9,6 +9,7 @@ from typing import Any
 
 from chainsim.explore.mutants import Mutant
 from chainsim.simulation.patching import swapped
+from consensus.outcomes import Reason
 
 Edit = tuple[Any, str, str, str]
 """(owner, function name, original source text, mutated source text)."""
@@ -34,6 +35,11 @@ def table(first: int, rows: Iterable[Row], unseen: Mapping[str, str] = {}) -> di
 def dropped_guard(owner: Any, name: str, refusal: str) -> Edit:
     """An edit that removes the one ledger refusal whose arguments start with ``refusal``."""
     return owner, name, f"raise Refused({refusal}", f"Refused({refusal}"
+
+
+def as_flaw(is_valid: Callable[..., bool]) -> Callable[..., Reason | None]:
+    """Turn a mutant's check into one that returns a flaw, as the replicas' own checks do."""
+    return lambda *arguments: None if is_valid(*arguments) else Reason.TOO_FEW_VOTES
 
 
 def _planting(name: str, edits: tuple[Edit, ...]) -> Planting:

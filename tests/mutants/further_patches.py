@@ -14,6 +14,7 @@ from consensus.common.membership import Membership
 from consensus.common.requests import Requests
 from consensus.effects import Broadcast, Effect, Send
 from consensus.messages import Checkpoint, Commit, PreparedCertificate
+from consensus.outcomes import Reason
 from consensus.pbft import equivocation, new_view, recovery, timeouts
 from consensus.pbft.catch_up import CatchUp
 from consensus.pbft.core import Core
@@ -25,6 +26,7 @@ from consensus.types import Committee, Sequence
 from nodes.client import Client
 from nodes.validator import Validator
 from tests.mutants import log
+from tests.mutants.edits import as_flaw
 
 Patch = AbstractContextManager[None]
 
@@ -45,7 +47,7 @@ def any_checkpoint() -> Patch:
 
 def anybodys_requests() -> Patch:
     """A request's signatures are not verified before it is ordered."""
-    return swapped((Requests, "is_authentic", lambda self, request: True))
+    return swapped((Requests, "flaw_of", lambda self, request: None))
 
 
 def window_too_wide() -> Patch:
@@ -89,11 +91,7 @@ def accused_across_views() -> Patch:
 
 def any_certificate() -> Patch:
     """A replica that catches up accepts any certificate that names the batch."""
-
-    def believing(self: Core, certificate: Any) -> bool:
-        return True
-
-    return swapped((Core, "valid_commits", believing))
+    return swapped((Core, "commits_flaw", lambda self, certificate: None))
 
 
 def any_time() -> Patch:
@@ -158,16 +156,12 @@ def never_impatient_again() -> Patch:
 
 def certificates_believed() -> Patch:
     """The prepared certificates of a VIEW-CHANGE are not verified."""
-
-    def valid(certificate: object, committee: object, authentic: object) -> bool:
-        return True
-
-    return swapped((new_view, "prepared_certificate_is_valid", valid))
+    return swapped((new_view, "prepared_certificate_flaw", lambda *_: None))
 
 
 def checkpoints_believed() -> Patch:
     """The checkpoint proof of a VIEW-CHANGE is not verified."""
-    return swapped((Core, "valid_stable_proof", lambda self, proof, sequence: True))
+    return swapped((Core, "stable_proof_flaw", lambda self, proof, sequence: None))
 
 
 def anybodys_new_view() -> Patch:
@@ -238,7 +232,7 @@ def old_commits_count() -> Patch:
     def on_commit(self: NormalCase, message: Commit) -> None:
         slot = self.core.slots.get(message.sequence)
         if slot is not None and message.view < self.core.slot_view:
-            if slot.commits.take(message, self.core):
+            if slot.commits.take(message, self.core) is Reason.ACCEPTED:
                 self._check_committed(slot)
             return
         original(self, message)
@@ -269,7 +263,7 @@ def stable_at_weak_and_believed() -> Patch:
         )
 
     modules = (certificates, common_core, evidence)
-    believed = [(module, "stable_proof_is_valid", valid) for module in modules]
+    believed = [(module, "stable_proof_flaw", as_flaw(valid)) for module in modules]
 
     @contextmanager
     def patch() -> Iterator[None]:

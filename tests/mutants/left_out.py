@@ -148,7 +148,7 @@ _ROWS: Final[tuple[Row, ...]] = (
     (
         "a REPLY is sent once",
         "liveness",
-        ((Responder, "_answer_again", _CACHED, f"{_CACHED}\n    if result: return []"),),
+        ((Responder, "_answer_again", _CACHED, f"{_CACHED}\n    if result: return None, []"),),
     ),
     (
         "clients wait ever longer before they send again",

@@ -117,7 +117,7 @@ _ROWS: tuple[Row, ...] = (
     (
         "a backup keeps the old block_max_txs",
         "liveness",
-        ((Core, "accepts_batch", "self.parameters", "self._first_parameters"),),
+        ((Core, "batch_flaw", "self.parameters", "self._first_parameters"),),
     ),
 )
 

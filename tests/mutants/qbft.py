@@ -10,6 +10,7 @@ from chainsim.simulation.patching import swapped
 from consensus import certificates
 from consensus.certificates import Authentic
 from consensus.messages import Certificate, Message
+from consensus.outcomes import Reason
 from consensus.qbft import agreement, justification, proposing, rounds
 from consensus.qbft.agreement import Agreement
 from consensus.qbft.core import Core
@@ -21,7 +22,7 @@ from consensus.qbft.records import PreparedRecord
 from consensus.qbft.rounds import ROUND, Rounds
 from consensus.types import Committee, Digest, NodeId, Sequence, View
 from tests.mutants.client_and_disk import fsync_skipped, written_late
-from tests.mutants.edits import table
+from tests.mutants.edits import as_flaw, table
 from tests.mutants.votes import counted_per_message, quorum_2f, quorum_of_3f_plus_1
 
 Patch = AbstractContextManager[None]
@@ -50,7 +51,7 @@ def lock_kept() -> Patch:
     original, collected = Agreement.on_proposal, Rounds.justifying
     return swapped(
         (Agreement, "on_proposal", on_proposal),
-        (agreement, "is_justified", justified),
+        (agreement, "justification_flaw", as_flaw(justified)),
         (Rounds, "justifying", justifying),
         (proposing, "highest_prepared", own_lock),
     )
@@ -98,12 +99,12 @@ def prepares_of_any_round() -> Patch:
         place: tuple[View, Sequence, Digest],
         committee: Committee,
         authentic: Authentic,
-    ) -> bool:
+    ) -> Reason | None:
         view = prepares[0].view if prepares else 0
         return original(prepares, (view, *place[1:]), committee, authentic)
 
-    original = justification.prepares_are_valid
-    return swapped((justification, "prepares_are_valid", valid))
+    original = justification.prepares_flaw
+    return swapped((justification, "prepares_flaw", valid))
 
 
 def timer_of_the_first_height() -> Patch:
@@ -136,7 +137,7 @@ def signers_not_distinct() -> Patch:
     def are_a_quorum(messages: tuple[Message, ...], committee: Committee) -> bool:
         return len(messages) == committee.quorum
 
-    return swapped((justification, "are_a_quorum", are_a_quorum))
+    return swapped((justification, "quorum_flaw", as_flaw(are_a_quorum)))
 
 
 def commit_before_durable() -> Patch:

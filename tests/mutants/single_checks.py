@@ -39,9 +39,9 @@ _ROWS: Final[tuple[Row, ...]] = (
         (
             (
                 certificates,
-                "commit_certificate_is_valid",
-                "certificate.epoch != committee.epoch or ",
-                "",
+                "commit_certificate_flaw",
+                "certificate.epoch != committee.epoch",
+                "False",
             ),
             (
                 certificates,
@@ -54,7 +54,7 @@ _ROWS: Final[tuple[Row, ...]] = (
     (
         "a NEW-VIEW may name VIEW-CHANGEs for another view",
         "liveness",
-        ((Entrance, "_check_entry", "wrong_view or ", ""),),
+        ((Entrance, "_check_entry", "vc.view != entry.new_view.view", "False"),),
     ),
     (
         "a STATUS for a later view is believed",
@@ -79,7 +79,7 @@ _ROWS: Final[tuple[Row, ...]] = (
     (
         "a stable checkpoint's proof may be of another sequence",
         "liveness",
-        ((certificates, "stable_proof_is_valid", "c.sequence == sequence and ", ""),),
+        ((certificates, "stable_proof_flaw", "vote.sequence == sequence and ", ""),),
     ),
     (
         "a prepared certificate may hold votes of another view",
@@ -94,12 +94,12 @@ _ROWS: Final[tuple[Row, ...]] = (
     (
         "a NEW-VIEW may hold proposals of another view",
         "agreement",
-        ((new_view, "new_view_is_well_formed", "proposal.view == message.view and ", ""),),
+        ((new_view, "new_view_flaw", "proposal.view == message.view and ", ""),),
     ),
     (
         "a certified batch isn't compared with its certificate",
         "agreement",
-        ((CatchUp, "_accept", " or certificate.digest != message.batch.digest", ""),),
+        ((CatchUp, "_accept", "certificate.digest != message.batch.digest", "False"),),
     ),
     (
         "a validator that consensus.leaders leaves out may propose",

@@ -14,6 +14,7 @@ from consensus.pbft.timeouts import Timeouts
 from consensus.pbft.view_change import ViewChanger
 from consensus.pbft.view_entrance import Entrance, PendingNewView
 from consensus.types import Sequence, View
+from tests.mutants.edits import as_flaw
 
 Patch = AbstractContextManager[None]
 
@@ -85,7 +86,9 @@ def signers_repeat() -> Patch:
         original(self, entry)
 
     original = Entrance._check_entry
-    return swapped((Entrance, "_is_well_formed", well_formed), (Entrance, "_check_entry", check))
+    return swapped(
+        (Entrance, "_form_flaw", as_flaw(well_formed)), (Entrance, "_check_entry", check)
+    )
 
 
 def selection_believed() -> Patch:
@@ -174,7 +177,7 @@ def patient_backups() -> Patch:
     def on_request(self: Requests, request: Request) -> None:
         if self.core.is_primary:
             original(self, request)
-        elif request not in self.core.pool and self.is_authentic(request):
+        elif request not in self.core.pool and not self.flaw_of(request):
             self.core.pool.add(request)
 
     def entered(self: Timeouts) -> None:

@@ -1,6 +1,7 @@
 """Mutants of quorums and of counting votes (rules 1 to 5, 7 and 32)."""
 
 from collections import Counter
+from collections.abc import Callable
 from contextlib import AbstractContextManager
 from functools import cached_property
 from typing import Any
@@ -11,11 +12,13 @@ from consensus import certificates
 from consensus.common.ballot import Ballot
 from consensus.encoding import canonical
 from consensus.messages import Commit, Prepare
+from consensus.outcomes import Reason
 from consensus.pbft.core import SignGuard
 from consensus.pbft.normal_case import NormalCase
 from consensus.pbft.slot import Phase
 from consensus.replica_state.configurations import Configurations
 from consensus.types import max_faulty
+from tests.mutants.edits import as_flaw
 
 Patch = AbstractContextManager[None]
 
@@ -33,12 +36,12 @@ def quorum_2f() -> Patch:
 def counted_per_message() -> Patch:
     """Each arrival of a vote counts, so a repeated one counts again."""
 
-    def take(self: Ballot[Any], vote: Any, core: Any) -> bool:
+    def take(self: Ballot[Any], vote: Any, core: Any) -> Reason:
         known = self.votes.get(core.committee.index(vote.sender))
         if known is None or known.digest != vote.digest or not core.authentic(vote):
             return original_take(self, vote, core)
         repeated(self)[vote.digest] += 1
-        return True
+        return Reason.ACCEPTED
 
     def matching(self: Ballot[Any], digest: bytes, count: int) -> Any:
         """Count repeats towards ``count``, but return only the distinct votes."""
@@ -96,7 +99,7 @@ def primary_prepares() -> Patch:
             and message.sender == core.committee.primary(message.view)
         ):
             slot = core.slot(message.sequence)
-            if slot is not None and slot.prepares.take(message, core):
+            if slot is not None and slot.prepares.take(message, core) is Reason.ACCEPTED:
                 self._check_prepared(slot)
             return
         original(self, message)
@@ -116,12 +119,12 @@ def primary_prepares() -> Patch:
     return swapped((NormalCase, "on_prepare", on_prepare), *everywhere(valid))
 
 
-def everywhere(valid: object) -> tuple[tuple[object, str, object], ...]:
+def everywhere(valid: Callable[..., bool]) -> tuple[tuple[object, str, object], ...]:
     """Swaps that replace the check of prepared certificates in each module that uses it."""
     from consensus.pbft import new_view
 
-    name = "prepared_certificate_is_valid"
-    return tuple((module, name, valid) for module in (certificates, new_view))
+    name = "prepared_certificate_flaw"
+    return tuple((module, name, as_flaw(valid)) for module in (certificates, new_view))
 
 
 def digest_not_compared() -> Patch:

@@ -48,6 +48,8 @@ SKIPPED: Final = frozenset(
         "is_candidate",
         # Left over from the last event.
         "out", "_signatures", "_verifications", "_delivery", "_kinds",
+        # Kept only to report outcomes.
+        "_last_forgery", "reported",
         # Evidence, statistics and rate limits.
         "_reported", "offered", "_peak", "_early_peak", "_answers", "_followers", "_forwarded",
         "reject", "received_us",

@@ -15,7 +15,7 @@ from chainsim.checks.base import Finding, seconds
 from chainsim.support.text.quantities import plural
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageRefused, Reached, Record
-from consensus.accountability.rejections import Refusal
+from consensus.outcomes import PROOF_FLAWS, Reason
 from consensus.types import NodeId
 from scenarios.schema import Scenario
 
@@ -26,15 +26,17 @@ TRANSFERRED: Final = "state-transferred"
 RECENT_TIMEOUTS: Final = 16
 """An event is recent if it is at most this many time-outs before the finding, or before the start
 of the finding's stall."""
-REASONS: Final[dict[Refusal, str]] = {
-    "not-a-member": "the sender was not in its validator set",
-    "not-the-leader": "it expected another leader",
-    "bad-signature": "a signature was invalid",
-    "forged-request": "the client's signature was invalid",
-    "uncounted-vote": "its `counts_vote` returned False",
-    "unaccepted-proposal": "its `accepts_proposal` returned False",
-    "invalid-certificate": "it did not accept a certificate",
+REASONS: Final[dict[str, str]] = {
+    Reason.NOT_A_MEMBER: "the sender was not in its validator set",
+    Reason.NOT_LEADER: "it expected another leader",
+    Reason.BAD_SIGNATURE: "a signature was invalid",
+    Reason.FORGED_REQUEST: "the client's signature was invalid",
+    Reason.UNCOUNTED_VOTE: "its `counts_vote` returned False",
+    Reason.UNACCEPTED_PROPOSAL: "its `accepts_proposal` returned False",
+    Reason.UNACCEPTED_CERTIFICATE: "it did not accept a certificate",
+    **{flaw: f"it did not accept a certificate ({flaw})" for flaw in PROOF_FLAWS},
 }
+"""The refusals that can explain a finding. Others, such as rate limits, are routine."""
 
 
 class RefusalKind(NamedTuple):
@@ -43,7 +45,7 @@ class RefusalKind(NamedTuple):
     receiver: NodeId
     sender: NodeId
     type: str
-    reason: Refusal
+    reason: str
 
 
 class EpochEntry(NamedTuple):
@@ -69,7 +71,7 @@ class Background:
     def _on_record(self, record: Record) -> None:
         if isinstance(record, Reached):
             self._milestones.append(record)
-        elif isinstance(record, MessageRefused):
+        elif isinstance(record, MessageRefused) and record.reason in REASONS:
             kind = RefusalKind(record.node, record.sender, record.type, record.reason)
             self._refused_us[kind].append(record.at_us)
 

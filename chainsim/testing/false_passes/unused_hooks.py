@@ -14,6 +14,7 @@ from scenarios.errors import typo_hint
 from scenarios.support.signatures import signature_of
 
 HOOKS: Final = (
+    "before_handling",
     "before_signing",
     "before_replying",
     "counts_vote",

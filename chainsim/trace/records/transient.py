@@ -11,7 +11,7 @@ import msgspec
 
 from chainsim.trace.inability import Inability
 from chainsim.trace.records.stored import MessageMoved, Record
-from consensus.accountability.rejections import Refusal
+from consensus.accountability.rejections import Rejection
 from consensus.effects import Claim, Effect
 from consensus.events import Event
 from consensus.messages import CertifiedState, Message, Proposal
@@ -102,7 +102,7 @@ class Inconsistent(Record, frozen=True, tag="inconsistent"):
 
 class VariantHandled(Record, frozen=True, tag="variant-handled"):
     """A validator handled an event with a user's subclass that overrides PBFT's or QBFT's
-    ``handle``."""
+    ``handle`` or ``before_handling``."""
 
     event: Event
     effects: list[Effect]
@@ -176,7 +176,7 @@ class MessageRefused(Record, frozen=True, tag="message-refused"):
 
     sender: NodeId
     type: str
-    reason: Refusal
+    reason: Reason | Rejection
 
 
 class MessageHandled(Record, frozen=True, tag="message-handled"):

@@ -40,7 +40,7 @@ class _Peer:
         source.catch_up, source.transfer = type(core.catch_up)(source), StateTransfer(source)
         source.catch_up.resend = source.catch_up.fetch_missing = lambda *_statuses: None
         source.membership = copy(core.membership)
-        source.membership.core, source.membership.may_ask = source, lambda _message: True
+        source.membership.core, source.membership.asker_flaw = source, lambda _message: None
         source.now_us += core.pacer.target_us  # no block is in transit any more
         self.source: Final[Core] = source
         self._origin: Final = core.chain, core.committee.epoch, core.others[0]

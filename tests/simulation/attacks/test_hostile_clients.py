@@ -134,7 +134,7 @@ def everything_is_authentic() -> AbstractContextManager[None]:
         return TxContext(block, sender)
 
     return swapped(
-        (Requests, "is_authentic", lambda self, request: True),
+        (Requests, "flaw_of", lambda self, request: None),
         (Validator, "_acceptable", lambda self, request: True),
         (request_execution, "open_envelope", open_envelope),
     )

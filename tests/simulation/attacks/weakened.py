@@ -10,6 +10,7 @@ import consensus.types
 from chainsim.simulation.patching import swapped
 from consensus.common import membership
 from consensus.messages import Batch, PrePrepare, Request
+from consensus.outcomes import Reason
 from consensus.pbft import view_change
 from consensus.pbft.normal_case import NormalCase
 from consensus.pbft.timeouts import Timeouts
@@ -33,8 +34,10 @@ def proofs_unchecked() -> Patch:
     return swapped(
         (
             view_change,
-            "view_change_is_valid",
-            lambda message, _c, _w, authentic, *_: authentic(message),
+            "view_change_flaw",
+            lambda message, _c, _w, authentic, *_: (
+                None if authentic(message) else Reason.BAD_SIGNATURE
+            ),
         )
     )
 
@@ -119,4 +122,4 @@ def first_come_first_served() -> Patch:
 
 def proofs_of_states_unchecked() -> Patch:
     """The signers of the CHECKPOINTs that prove a stable state aren't checked (rule 10)."""
-    return swapped((membership, "certified_state_is_valid", lambda *_: True))
+    return swapped((membership, "certified_state_flaw", lambda *_: None))

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 from consensus.common.ballot import Ballot
 from consensus.common.self_checks.invariants import batch_defects
 from consensus.messages import Batch, Checkpoint, Commit, Message, Prepare, PrePrepare, signed
+from consensus.outcomes import Reason
 from consensus.pbft.invariants import violations
 from consensus.pbft.view_entrance import PendingNewView
 from consensus.records import AcceptedRecord
@@ -119,7 +120,7 @@ def view_with_a_batch(bench: Bench) -> tuple[PrePrepare, list[Message]]:
         ("_enter", "has all it needs for view 1, and has not entered (rule 15)"),
         ("check_entries", "has all it needs for view 1, and has not entered (rule 15)"),
         ("on_new_view", "has dropped the valid NEW-VIEW of view 1 (rule 15)"),
-        ("_is_well_formed", "has dropped the valid NEW-VIEW of view 1 (rule 15)"),
+        ("_form_flaw", "has dropped the valid NEW-VIEW of view 1 (rule 15)"),
         ("_reagree", "entered view 1 without its slot 1 (rule 15)"),
     ],
 )
@@ -128,7 +129,7 @@ def test_valid_new_view_that_is_not_entered_is_reported(
 ) -> None:
     bench = Bench(4)
     host, (proposal, messages) = bench["r2"], view_with_a_batch(bench)
-    monkeypatch.setattr(host.replica.core.entrance, skipped, lambda *_arguments: None)
+    monkeypatch.setattr(host.replica.core.entrance, skipped, lambda *_arguments: Reason.MALFORMED)
     monkeypatch.setattr(host.replica.core.timeouts, "give_up", lambda _cause: None)
     host.receive(proposal)
     bench.now_us += 1

@@ -172,10 +172,10 @@ def test_rule_27_a_certificate_verifies_with_the_committee_of_its_own_sequence()
     bench.run_for(10)
     core = bench["r0"].replica.core
     first, last = bench["r0"].blocks[0].certificate, bench["r0"].blocks[-1].certificate
-    assert core.valid_commits(first)
-    assert core.valid_commits(last)
-    assert not core.valid_commits(replace(first, sequence=7))
-    assert not core.valid_commits(replace(last, sequence=2))
+    assert not core.commits_flaw(first)
+    assert not core.commits_flaw(last)
+    assert core.commits_flaw(replace(first, sequence=7))
+    assert core.commits_flaw(replace(last, sequence=2))
     assert len(first.commits) == 4
     assert len(last.commits) == 3
 

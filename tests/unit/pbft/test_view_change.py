@@ -3,7 +3,7 @@
 import msgspec
 import pytest
 
-from consensus.certificates import prepared_certificate_is_valid
+from consensus.certificates import prepared_certificate_flaw
 from consensus.effects import Send
 from consensus.messages import (
     NULL_DIGEST,
@@ -130,10 +130,10 @@ def test_rule_13_a_certificate_needs_distinct_backups(bench: Bench) -> None:
     batch = Batch(0, (bench.request(1),))
     core = bench["r0"].replica.core
     good = certificate(bench, batch)
-    assert prepared_certificate_is_valid(good, bench.committee, core.authentic)
+    assert not prepared_certificate_flaw(good, bench.committee, core.authentic)
     for voters in (("r1", "r1"), ("r1", "r0"), ("r1",), ("r1", "r2", "r3")):
         bad = certificate(bench, batch, voters=voters)
-        assert not prepared_certificate_is_valid(bad, bench.committee, core.authentic)
+        assert prepared_certificate_flaw(bad, bench.committee, core.authentic)
 
 
 def test_rule_13_view_change_with_a_correct_certificate_is_valid(bench: Bench) -> None:
