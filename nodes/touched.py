@@ -106,6 +106,8 @@ class Touched:
         """The number of messages that passed the fault's filter, affected or not."""
         self.unchanged: Final[set[str]] = set()
         """The kinds of message that a Byzantine validator sent before the fault's first effect."""
+        self.fired_at: Final[set[str]] = set()
+        """The validators at which the fault has made a timer expire."""
         self.late_arrival_us: int | None = None
         """The earliest arrival of a message that the fault has delayed or replayed."""
         self.why = ""

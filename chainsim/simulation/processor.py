@@ -258,6 +258,7 @@ class Processor(HostBase):
             self._queue_own(now_us, (Expire, event_id, order))
         elif timer := self.named_timers().get(name):
             touched.add(FIRED)
+            touched.fired_at.add(self.id)
             self._fire(now_us, timer.key, name)
         elif running := ", ".join(sorted(self.named_timers())):
             touched.why = f"the timer {name} was not running; running: {running}"

@@ -57,6 +57,11 @@ def check_parameters(parameters: Parameters) -> None:
         )
 
 
+SHARED_TIMERS: Final = (FORWARD[0], STATUS[0], TRANSFER[0])
+"""The names of the timers that PBFT and QBFT share. A replica's ``TIMER_NAMES`` adds its own, so
+that the test kit can refuse any other."""
+
+
 class Replica(Reception):
     """The protocol-independent part of a ``ConsensusProtocol``."""
 

@@ -63,6 +63,7 @@ class Replica(replica.Replica):
     """The ``ConsensusProtocol`` of Castro and Liskov."""
 
     DECLARATION: ClassVar[Declaration] = PBFT
+    TIMER_NAMES: ClassVar = (*replica.SHARED_TIMERS, "batch", "pace", "held", "request", "new-view")
     core: Core
     log = LogReader()
     """A copy of the entries above the stable checkpoint, by sequence number."""

@@ -49,6 +49,10 @@ class Replica(replica.Replica):
     """One validator's QBFT state machine (Moniz; Enterprise Ethereum Alliance specification)."""
 
     DECLARATION: ClassVar[Declaration] = QBFT
+    TIMER_NAMES: ClassVar = (
+        *replica.SHARED_TIMERS,
+        *("batch", "held", "round", "empty", "own-block", "imported"),
+    )
     core: Core
 
     def __init__(self, environment: Environment) -> None:

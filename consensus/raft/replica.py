@@ -41,6 +41,7 @@ class Requests(Submitter):
 class Replica(Reception):
     """One validator's Raft state machine; implements ``consensus.protocol.ConsensusProtocol``."""
 
+    TIMER_NAMES: ClassVar = ("election", "lease", "heartbeat", "check-quorum", "batch", "resubmit")
     DECLARATION: ClassVar[Declaration] = OpaqueDeclaration(
         family="raft",
         others=(AppendEntries, AppendReply, RequestVote, VoteReply),

@@ -270,6 +270,11 @@ class FaultScheduler:
             filter(None, (window.touched.late_arrival_us for window in windows)), default=None
         )
 
+    def fired_at(self, index: int) -> set[NodeId]:
+        """The validators at which a fault has made a timer expire."""
+        windows = (window for window in self._windows if window.planned.index == index)
+        return set().union(*(window.touched.fired_at for window in windows))
+
     def is_pending(self) -> bool:
         """Whether the run must wait for a fault to begin or end, or for a switch to a standby
         site."""

@@ -71,6 +71,10 @@ class Twins:
         self.recorder: Final = Recorder()
         """Publishes the twins' own steps, such as the blocks that they execute."""
 
+    def named(self) -> list[TwinHost]:
+        """The hosts of the twins that have started, and that faults and tests can name."""
+        return [twin for twin in self.hosts.values() if twin.shadow_of is None]
+
     def expect(self, faults: Sequence[Fault]) -> None:
         """Prepare for the twins that ``faults`` will start, and let all faults name them."""
         for name in named_twins(faults):

@@ -18,7 +18,7 @@ from chainsim.trace import records
 from chainsim.trace.records import DIVERGED, STILL_DIVERGED, VIEW_CHANGE_REQUESTED, Record
 from consensus.declaration import LEADER_ELECTED, Declaration
 from consensus.declaring.external import INVALID_DECISION, NOTE, PARENT
-from consensus.types import NodeId, Sequence, View
+from consensus.types import TWIN, NodeId, Sequence, View, original_of
 from scenarios.tables.expect_spec import MILESTONES
 
 # The filters of `run_until` that make sense for an event: all three for a step of consensus, and
@@ -136,6 +136,8 @@ def refuse_if_count_met_by_few(watch: Watch, validators: Collection[NodeId]) -> 
     """Refuse a likely mistake: with four validators, ``count=4`` suggests a wait for each of them,
     but it was satisfied because one validator had the event twice and another not at all."""
     nodes = set(watch.met_by)
+    if any(node.endswith(TWIN) and node not in validators for node in nodes):
+        nodes = set(map(original_of, nodes))  # a twin's event counts for its validator
     if len(watch.met_by) == len(validators) and nodes < set(validators) and not watch.filters.node:
         missing = join_with_and(first_few(node for node in validators if node not in nodes))
         text = f'count={len(validators)} counts events, and no "{watch.event}" came from {missing}'

@@ -27,6 +27,7 @@ from nodes.ledger.values.codes import OK
 from nodes.touched import DELAYED
 from scenarios.faults import Fault
 from scenarios.faults.network import Link, Mangle
+from scenarios.faults.process import FireTimer
 from scenarios.support.rng import PPM
 
 _OPTIONAL: Final = "If it need not act, pass optional=True"
@@ -190,7 +191,8 @@ def _complaint(simulation: Simulation, index: int, lines: Sequence[FaultLine]) -
     periods = [line for line in lines if line.index == index]
     if any(period.no_effect in _ACTED_IN_VAIN for period in periods):
         return ""
-    kind = kit_name(simulation.scenario.faults[index])
+    fault = simulation.scenario.faults[index]
+    kind = kit_name(fault)
     # ``no_effect`` alone is too lenient: it is empty for a partition that would have stopped the
     # service, even if no message was sent. So also require ``touched``.
     if not any(period.refusers or (period.touched and not period.no_effect) for period in periods):
@@ -199,6 +201,8 @@ def _complaint(simulation: Simulation, index: int, lines: Sequence[FaultLine]) -
             f"the fault {kind} did nothing: {reason or 'it touched no message'}. Inject it before "
             "the events that it should hit, and run until they happen"
         )
+    if isinstance(fault, FireTimer) and (spared := _not_fired(simulation.world, index, fault)):
+        return f'the timer "{fault.timer}" never fired at {spared}, where it was not running'
     if any(DELAYED in period.touched for period in periods):
         return ""
     # A replay leaves the message itself alone, so it acts only when its first copy arrives.
@@ -210,6 +214,12 @@ def _complaint(simulation: Simulation, index: int, lines: Sequence[FaultLine]) -
             "wait for them, so add run_for(...)"
         )
     return ""
+
+
+def _not_fired(world: World, index: int, fault: FireTimer) -> str:
+    """List the validators that a fault names, but at which it has fired no timer."""
+    named = {*world.network.hosts, *world.latecomers}.intersection(fault.selectors())
+    return ", ".join(sorted(named - world.faults.fired_at(index)))
 
 
 def _is_left_to_chance(fault: Fault) -> bool:

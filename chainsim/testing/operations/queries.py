@@ -369,8 +369,8 @@ class Readings(GivesHints):
 
     def _host(self, node: str) -> SimHost:
         host = self._simulation.world.network.hosts.get(self._id(node))
-        if host is None:
-            raise WrongUse(f'unknown node "{node}"{did_you_mean(node, self.nodes)}')
+        if host is None or host.shadow_of is not None:
+            raise WrongUse(f'unknown node "{node}"{did_you_mean(node, self._ledger_ids())}')
         return host
 
     def _chain_host(self, node: str) -> SimHost:
@@ -381,8 +381,8 @@ class Readings(GivesHints):
 
     def _validator(self, node: str) -> Validator | None:
         """A validator's process; None while it is down. Raises ``WrongUse`` for other names."""
-        if self._id(node) not in [host.id for host in self._ledger_hosts()]:
-            raise WrongUse(f'unknown validator "{node}"{did_you_mean(str(node), self.nodes)}')
+        if self._id(node) not in (known := self._ledger_ids()):
+            raise WrongUse(f'unknown validator "{node}"{did_you_mean(str(node), known)}')
         process = self._host(node).node
         assert process is None or isinstance(process, Validator)
         return process
@@ -406,10 +406,13 @@ class Readings(GivesHints):
     def _running(self) -> list[SimHost]:
         return [host for host in self._ledger_hosts() if host.node is not None]
 
+    def _ledger_ids(self) -> list[str]:
+        return [host.id for host in self._ledger_hosts()]
+
     def _ledger_hosts(self) -> list[SimHost]:
-        """The hosts of the validators, and of their twins."""
+        """The hosts of the validators, and of their named twins."""
         world = self._simulation.world
-        return [*world.validators, *world.faults.twins.hosts.values()]
+        return [*world.validators, *world.faults.twins.named()]
 
 
 def _check_names(ledger: Ledger, account: str, asset: str) -> None:

@@ -122,6 +122,8 @@ class TimeOperations(Readings, ABC):
         earlier_records = len(self._stepper.history.records)
         if self._run_to_record(watch, self.now_us + within_us):
             refuse_if_count_met_by_few(watch, self.nodes)
+            if self._simulation.world.network.twins:  # the count may include them
+                refuse_if_count_met_by_few(watch, self._ledger_ids())
             return
         refuse_if_never_reported(event, self._simulation.context.protocol, self.records)
         refuse_if_no_such_request(event, filters, self.records)

@@ -29,7 +29,7 @@ class TimerOperations(MessageRules):
 
     def fire(self, nodes: str | Sequence[str], timer: str, **fields: Any) -> None:
         """Expire a running timer of one or several validators now, with the fault ``fire-timer``.
-        Raises ``WrongUse`` if it isn't running, unless the fault is optional or begins later."""
+        Unless the fault is optional, it must be running at each, or the test fails."""
         self._begin_operation("fire")
         ids = flatten_arguments((nodes,))
         if not (fields.get("optional") or fields.keys() & {"at", "when"}):

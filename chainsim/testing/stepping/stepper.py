@@ -132,7 +132,7 @@ class Stepper:
         self.simulation = build(scenario, recorder, memoise=self._memoise, further=further)
         self.simulation.repeat_calls_at_end()
         for kind in MILESTONES:
-            self.simulation.world.faults.twins.recorder.subscribe(kind, self._on_record)
+            self.simulation.world.faults.twins.recorder.subscribe(kind, self._on_twins_record)
         if self._messages:
             for source in (recorder, self.simulation.world.faults.twins.recorder):
                 source.subscribe(MessageHandled, self.history.messages.handled.append)
@@ -146,6 +146,11 @@ class Stepper:
         its subscribers (*seals*), but ``Cluster.run`` still lets open requests finish."""
         for kind in MILESTONES:
             recorder.subscribe(kind, self.history.follow)
+
+    def _on_twins_record(self, record: Record) -> None:
+        """Add the step of a validator's second copy to the history, if tests can name that copy."""
+        if self.simulation.world.network.hosts[record.node].shadow_of is None:
+            self._on_record(record)
 
     def _on_record(self, record: Record) -> None:
         """Add a record to the history, and note if it is only repeated by a node that restarts."""

@@ -258,3 +258,43 @@ def test_a_named_twin_has_timers_of_its_own(protocol, timer):
         assert (c.replica(twin).view, c.replica("r1").view) == (1, 0)
     c.check()
     assert c.reproduces()
+
+
+@pytest.mark.parametrize(
+    ("protocol", "node", "timer", "message"),
+    [
+        ("pbft", "r1", "requst", 'did you mean "request"'),
+        ("qbft", "r1", "request", 'qbft has no timer "request"'),
+        ("raft", "r1", "electoin", 'did you mean "election"'),
+        ("pbft", "dealer-a", "status", "only on validators"),
+    ],
+)
+@pytest.mark.parametrize("fields", [{"optional": True}, {"at": "1s"}], ids=["optional", "later"])
+def test_a_timer_that_can_never_run_is_refused(protocol, node, timer, message, fields):
+    c = cluster(protocol=protocol)
+    with pytest.raises(WrongUse, match=message):
+        c.fire(node, timer, **fields)
+    assert c.scenario.faults == ()
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_a_replica_lists_exactly_the_timers_that_it_handles(protocol):
+    replica = cluster(protocol=protocol).replica("r1")
+    handled = {
+        "round" if (protocol, key) == ("qbft", "request") else key for key in replica._timers
+    }
+    assert set(replica.TIMER_NAMES) == handled
+
+
+def test_a_variant_may_have_other_timers_but_none_that_it_misspells():
+    c = cluster(protocol=Impatient)
+    c.fire("r1", "watchdog", optional=True)
+    with pytest.raises(WrongUse, match='did you mean "new-view"'):
+        c.fire("r1", "new-veiw", optional=True)
+
+
+def test_a_misspelt_kind_of_a_nodes_message_is_refused_even_if_optional():
+    c = cluster(protocol=Paxos)
+    c.drop("packet:Promise", optional=True)
+    with pytest.raises(WrongUse, match='did you mean "Promise"'):
+        c.drop("packet:Promize", optional=True)

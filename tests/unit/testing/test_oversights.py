@@ -300,6 +300,17 @@ def test_twins_act_once_both_copies_run_even_if_the_seed_gives_one_no_peer() -> 
     assert (c.check().faults[0].touched, overlooked(c)) == ({}, [])
 
 
+@pytest.mark.parametrize(("nodes", "spared"), [(["r1"], []), (["r1", "r2"], ["r2"])])
+def test_a_later_timer_must_fire_at_each_named_validator(nodes: list[str], spared: list[str]) -> None:
+    c = cluster()
+    c.isolate("r0", "r2")
+    c.submit("a", via="r1")
+    c.fire(nodes, "request", at="100ms")
+    c.run_for("200ms")
+    text = "".join(overlooked(c))
+    assert [node for node in nodes if f"never fired at {node}" in text] == spared
+
+
 def test_a_change_of_validators_is_idle_until_check_has_awaited_it() -> None:
     c = cluster(5)
     c.fault("remove-validator", node="r4")

@@ -11,8 +11,13 @@ import pytest
 import chainsim
 from chainsim.explore.shrink.shrinker import shrink
 from chainsim.runs.build import build
-from chainsim.testing import CheckFailed, Cluster, WrongUse, cluster
+from chainsim.testing import CheckFailed, Cluster, NotReached, WrongUse, cluster
 from scenarios.faults.byzantine import named_twins
+from scenarios.loading.reading.saved_by import (
+    migrate_saved_file,
+    repeats_finds_of,
+    with_release_header,
+)
 from scenarios.support.rng import Stream
 
 PROTOCOLS = ["pbft", "qbft"]
@@ -201,3 +206,103 @@ def test_a_wrong_use_of_twins_is_refused(call, message):
     c.twin("r0")
     with pytest.raises(WrongUse, match=message):
         call(c)
+
+
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+@pytest.mark.parametrize("slow", ["r3", "r3'"])
+def test_settle_waits_for_each_copy(protocol, slow):
+    c = cluster(4, protocol=protocol)
+    c.twin("r3")
+    c.fault("link", to=slow, latency="300ms")
+    c.submit("a")
+    c.settle()
+    assert c.history(slow) == ("a",)
+
+
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_settle_waits_for_a_late_twin_and_says_where_it_stands(protocol):
+    c = cluster(4, protocol=protocol)
+    c.submit("a")
+    c.settle()
+    twin = c.twin("r3")
+    with pytest.raises(NotReached, match="r3' at height 0"):
+        c.settle(within="1us")
+    c.settle()
+    assert c.history(twin) == ("a",)
+
+
+@pytest.mark.parametrize(
+    "stop",
+    [
+        lambda c, twin: c.crash(twin),
+        lambda c, twin: c.isolate(twin),
+        lambda c, twin: c.fault("pause", node=twin),
+        lambda c, twin: c.drop(to=twin),
+    ],
+    ids=["crash", "isolate", "pause", "drop"],
+)
+def test_settle_does_not_wait_for_a_twin_that_a_fault_stops(stop):
+    c = cluster(4)
+    twin = c.twin("r3", optional=True)
+    stop(c, twin)
+    c.submit("a")
+    c.settle()
+    assert (c.history("r3"), c.history(twin)) == (("a",), ())
+
+
+@pytest.mark.parametrize("count", [4, 5])
+def test_a_count_of_all_nodes_is_refused_if_twins_make_up_for_one(count):
+    c = cluster(4, settings={"consensus.block_max_txs": 1})
+    c.twin("r1")
+    c.isolate("r3")
+    for label in "ab"[: count - 3]:
+        c.submit(label)
+    with pytest.raises(WrongUse, match="came from r3"):
+        c.run_until("executed", count=count)
+
+
+def test_a_named_twin_of_a_raft_follower_keeps_its_validators_link_up():
+    c = cluster(3, protocol="raft", settings={"expect.safety": "ignore"})
+    twin = c.twin("r1")
+    c.crash("r1", "r2")
+    c.submit("a")
+    c.settle()
+    assert c.history(twin) == ("a",)
+
+
+@pytest.mark.parametrize("fault", ["crash", "isolate", "pause"])
+@pytest.mark.parametrize("begins_first", [False, True])
+def test_a_twin_without_a_name_shares_the_faults_of_its_validator(fault, begins_first):
+    c = cluster(4)
+    c.crash("r2")  # so that the quorum needs a copy of r3
+    stopped = c.fault(fault, node="r3") if begins_first else None
+    c.byzantine("r3", "twins", groups=[["r2"], ["r0", "r1"]])
+    stopped = stopped or c.fault(fault, node="r3")
+    c.submit("a")
+    c.run_for("300ms")
+    assert c.final == ()
+    stopped.heal()
+    c.run_until("final")
+    assert c.heights["r3"] == 0  # so it was the second copy that voted
+    assert "r3'" not in c.heights
+    assert c.reproduces()
+
+
+def test_a_twin_without_a_name_restarts_from_its_own_disk():
+    c = cluster(4)
+    c.byzantine("r3", "twins", groups=[["r2"], ["r0", "r1", "r2"]])
+    c.submit("a")
+    c.run_for("200ms")
+    c.crash("r3").heal()
+    assert c._simulation.world.node("r3'").ledger.height == 1
+
+
+@pytest.mark.parametrize(
+    ("release", "behaviour", "warns"),
+    [("0.20.0", "twins", True), ("0.20.0", "silent", False), ("0.21.0", "twins", False)],
+)
+def test_an_old_find_with_twins_warns_that_it_may_not_repeat(release, behaviour, warns, tmp_path):
+    document = {"faults": [{"kind": "byzantine", "node": "v0", "behaviour": behaviour}]}
+    warnings = migrate_saved_file(document, with_release_header("", release), tmp_path / "a.toml")
+    assert bool(warnings) == warns
+    assert repeats_finds_of(release, has_twins=behaviour == "twins") != warns
