@@ -7,7 +7,6 @@ a validator is needed.
 
 import inspect
 import re
-import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
@@ -22,7 +21,7 @@ from scenarios.faults import Fault
 from scenarios.faults.process import FireTimer, Prompt
 
 _PACKET: Final = "packet:"
-_NAME_IN_SOURCE: Final = re.compile(r"""["']([\w-]+)["']|\bclass (\w+)""")
+_QUOTED_WORD: Final = re.compile(r"""["']([\w-]+)["']""")
 
 
 def refuse_impossible_names(simulation: Simulation, fault: Fault) -> None:
@@ -68,12 +67,18 @@ def _refuse_typo(protocol: str, what: str, name: str) -> None:
 
 
 def _names_in_source(factory: object) -> Iterator[str]:
-    """Yield the one-word strings and the class names in the modules that define a protocol."""
+    """Yield the one-word strings in a protocol's classes, and the classes and string constants of
+    their modules. The rest of a module is left out, since it may have the test with the typo."""
     for owner in getattr(factory, "__mro__", (factory,)):
-        with suppress(OSError, TypeError, KeyError):  # not every class has source
-            source = inspect.getsource(sys.modules[owner.__module__])
-            for text, class_name in _NAME_IN_SOURCE.findall(source):
-                yield text or class_name
+        with suppress(OSError, TypeError):  # not every class has source
+            yield from _QUOTED_WORD.findall(inspect.getsource(owner))
+        for name, value in getattr(inspect.getmodule(owner), "__dict__", {}).items():
+            if isinstance(value, type):
+                yield name
+            # A variant's timer has a tuple as its key.
+            for item in value if isinstance(value, tuple) else (value,):
+                if isinstance(item, str):
+                    yield item
 
 
 def _message_types(fault: Fault) -> Iterator[str]:

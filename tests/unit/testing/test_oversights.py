@@ -301,7 +301,9 @@ def test_twins_act_once_both_copies_run_even_if_the_seed_gives_one_no_peer() -> 
 
 
 @pytest.mark.parametrize(("nodes", "spared"), [(["r1"], []), (["r1", "r2"], ["r2"])])
-def test_a_later_timer_must_fire_at_each_named_validator(nodes: list[str], spared: list[str]) -> None:
+def test_a_later_timer_must_fire_at_each_named_validator(
+    nodes: list[str], spared: list[str]
+) -> None:
     c = cluster()
     c.isolate("r0", "r2")
     c.submit("a", via="r1")
