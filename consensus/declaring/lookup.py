@@ -256,9 +256,20 @@ def _import_object(name: str, kind: str) -> Any:
         for attribute in path.split("."):
             target = getattr(target, attribute)
     except Exception as error:  # the module's own code runs here, and may raise anything
-        reason = f"{error}{_clash_hint(error)}"
+        reason = _file_name_advice(module, path) or f"{error}{_clash_hint(error)}"
         raise ConfigurationError(f"can't import the {kind} {name}: {reason}") from error
     return target
+
+
+def _file_name_advice(module: str, attribute: str) -> str:
+    """The right name if a file's path stands in place of a ``module``; otherwise empty."""
+    parts = module.replace("\\", "/").removeprefix("./").removesuffix(".py").split("/")
+    if parts == [module]:
+        return ""
+    advice = "name the module, not its file: write"
+    if all(part.isidentifier() for part in parts[:-1]):
+        return f'{advice} "{".".join(parts)}:{attribute}"'
+    return f'{advice} "{parts[-1]}:{attribute}", and add its folder to PYTHONPATH'
 
 
 def _clash_hint(error: Exception) -> str:

@@ -152,6 +152,12 @@ class Fault(
     WHY_NO_SITES: ClassVar[str] = ""
     """The reason why this kind of fault refuses ``sites``; empty if it takes the field."""
 
+    @classmethod
+    def required_choices(cls) -> tuple[tuple[str, str], ...]:
+        """The pairs of fields of which a file must give one. The loader reports all that are
+        missing at once, while ``__post_init__`` stops at its first error."""
+        return () if cls.ALWAYS_BY_DEFAULT else (("at", "when"),)
+
     def __post_init__(self) -> None:
         if self.sites is not None and self.WHY_NO_SITES:
             raise ValueError(f"{self.kind} {self.WHY_NO_SITES}; remove the field `sites`")
@@ -274,6 +280,10 @@ class NodeFault(Fault, frozen=True, kw_only=True):
     client instead."""
     nodes: tuple[Selector, ...] = ()
     """The affected nodes; an alternative to ``node``."""
+
+    @classmethod
+    def required_choices(cls) -> tuple[tuple[str, str], ...]:
+        return (*super().required_choices(), ("node", "nodes"))
 
     def __post_init__(self) -> None:
         super().__post_init__()

@@ -9,8 +9,9 @@ import datetime
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from decimal import Decimal
+from enum import Enum
 from types import NoneType
-from typing import Any, Final, Union, get_args, get_origin, get_type_hints, is_typeddict
+from typing import Any, Final, Literal, Union, get_args, get_origin, get_type_hints, is_typeddict
 
 import msgspec
 
@@ -43,6 +44,8 @@ def _read_parts(value: Any, hint: Any, names: Names) -> object:
         return _read_parts(value, others[0], names)
     if kind is Money and isinstance(value, dict):  # as a result shows it
         return value
+    if kind is Literal or is_subclass(kind, Enum):
+        return _choice(value, hint, inner or [member.value for member in kind])
     if reader := _READERS.get(kind):
         return reader(value, names)
     if isinstance(value, dict):
@@ -53,6 +56,17 @@ def _read_parts(value: Any, hint: Any, names: Names) -> object:
             return [_read_parts(*pair, names) for pair in zip(value, hints, strict=True)]
     # The text of a call gives a Decimal for each number with a point, and JSON would quote that.
     return float(value) if kind in (Any, object) and isinstance(value, Decimal) else value
+
+
+def _choice(value: object, hint: Any, choices: Iterable[object]) -> object:
+    """Validate the value of a ``Literal`` or an ``Enum``. msgspec's error lists no choices."""
+    try:
+        # The key of a table in TOML is text, even if it stands for a number.
+        msgspec.convert(value, hint, strict=False)
+    except msgspec.ValidationError:
+        listed = ", ".join(map(repr, choices))
+        raise ValueError(f"expected one of {listed}, got {value!r}") from None
+    return value
 
 
 def _read_dict(value: dict[Any, Any], kind: Any, inner: tuple[Any, ...], names: Names) -> object:

@@ -14,6 +14,7 @@ import msgspec
 from consensus.declaring.lookup import import_named, is_withheld
 from consensus.errors import ConfigurationError
 from nodes.ledger.contracts.contract import Contract
+from nodes.ledger.contracts.guesses import advice_on_guess
 from nodes.ledger.contracts.program import (
     ContractProgram,
     arguments_type,
@@ -90,7 +91,7 @@ def contract_class(code: str) -> type[Contract]:
     try:
         kind = import_named(code, "contract")
     except ConfigurationError as error:
-        raise VerbError("code", str(error)) from None
+        raise VerbError("code", f"{error}{advice_on_guess(error.__cause__)}") from None
     if not (isinstance(kind, type) and issubclass(kind, Contract)):
         raise VerbError("code", f"{code} is not a subclass of chainsim.contracts.Contract")
     has_hook = any(getattr(kind, name) is not getattr(Contract, name) for name in _HOOKS)
@@ -112,7 +113,8 @@ def contract_class(code: str) -> type[Contract]:
         for method in marked_methods(kind, "call"):
             msgspec.json.Decoder(arguments_type(kind, method))
     except (NameError, TypeError, RecursionError) as error:
-        raise VerbError("code", f"can't read the annotations of {code}: {error}") from None
+        problem = f"can't read the annotations of {code}: {error}{advice_on_guess(error)}"
+        raise VerbError("code", problem) from None
     return kind
 
 
@@ -195,9 +197,10 @@ def _typed_values(
         if name not in types:
             hint = typo_hint(name, list(types)) or f"; known: {', '.join(types) or 'none'}"
             raise VerbError(name, f"unknown {noun}{hint}")
-    for name in required:
-        if name not in stated:
-            raise VerbError(name, f"this {noun} is missing")
+    if missing := [name for name in required if name not in stated]:
+        first, *others = missing
+        also = f"; also give {', '.join(others)}" if others else ""
+        raise VerbError(first, f"this {noun} is missing{also}")
     typed = {}
     for name, value in stated.items():
         try:

@@ -10,7 +10,7 @@ is a set of table classes, such as all faults, among which the key ``kind`` choo
 
 import datetime
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from decimal import Decimal
 from functools import cache
 from typing import Any, Final
@@ -126,6 +126,7 @@ class Converter:
             for key, remedy in remedies.for_unknown_keys(unknown, valid, self._homes):
                 is_of_prices = key == "file" and table.keys() & remedies.QUOTE_FIELDS
                 advice = remedies.FOR_FILE_OF_PRICES if is_of_prices else remedy
+                advice = remedies.for_balance(join(path, key), table[key]) or advice
                 self.reject(join(path, key), f"unknown field{advice}")
         values: dict[str, Any] = {}
         prefix = f"{path}." if path else ""
@@ -140,12 +141,23 @@ class Converter:
             elif field.required:
                 self.reject(join(path, key), f"missing; expected {wanted(field.type)}")
                 values[field.name] = FAILED
+        if choices := getattr(cls, "required_choices", None):
+            self._require_choices(choices(), table, path)
         try:
             return cls(**values)
         except (ValueError, TypeError, ArithmeticError) as error:
             if len(self.errors) == errors_before:
                 self.reject(path, str(error))
             return _unvalidated_subclass(cls)(**values)
+
+    def _require_choices(
+        self, choices: Iterable[tuple[str, str]], table: dict[str, Any], path: str
+    ) -> None:
+        """Report the pairs of fields of which a table needs one, but has neither."""
+        missing = [pair for pair in choices if table.keys().isdisjoint(pair)]
+        if missing:
+            pairs = ", and one of ".join(f"`{first}` and `{second}`" for first, second in missing)
+            self.reject(path, f"expected exactly one of the fields {pairs}")
 
     def value(self, type_: inspect.Type, value: Any, path: str) -> Any:
         """Convert ``value`` to ``type_``, or record an error and return ``FAILED``."""
@@ -157,7 +169,7 @@ class Converter:
                 return UNITS[unit].parse(self._plain(unit, value, path))
             except UnitError as error:
                 is_number = unit in NUMERIC_UNITS and remedies.number_or_bool_in(value) is not None
-                hint = _UNQUOTE if is_number else ""
+                hint = _UNQUOTE if is_number else remedies.for_changing_rate(path, value)
                 return self.reject(path, f"{error}, got {quoted(value)}{hint}")
         if isinstance(type_, inspect.UnionType):
             return self._convert_union(type_, value, path)

@@ -29,6 +29,19 @@ _SYNONYMS: Final = {
 }
 """Other words for some kinds of faults and workloads."""
 
+_GUESSED_KEYS: Final = {
+    "expect": ("expect_code", 'to expect a refusal, give its code, like expect_code = "E_FUNDS"'),
+    "args": ("call", "write the arguments into the call, like \"fee.send(amount='5 USD')\""),
+    "rate": ("workload", 'write workload = [{ kind = "transfers", rate = "100/s", stop = "10s" }]'),
+}
+"""Keys that newcomers guess, each with the field that is meant and the advice if a table has it."""
+EXPECTED_BALANCE: Final = (
+    "to expect a balance at the end, write the three lines [[expect.balance]], "
+    'account = "alice" and amount = "100 USD"'
+)
+_BALANCE: Final = re.compile(r"[Bb]alance|holdings|[0-9] (oz )?[A-Z]{3}")
+"""Matches a word for a balance, or an amount."""
+
 QUOTE_FIELDS: Final = frozenset(
     ("fix", "price", "yield", "per_usd", "pkr_per_usd", "rate_changes", "instrument")
 )
@@ -73,6 +86,10 @@ def for_unknown_keys(
         if key not in homes and isinstance(value, dict) and len(value.keys() & known) > 1:
             yield key, "; remove this header, and write its keys one level up"
             continue
+        meant, advice = _GUESSED_KEYS.get(key, ("", ""))
+        if meant in known:
+            yield key, f"; {advice}"
+            continue
         hint = typo_hint(key, known)
         if not hint:
             hint = listing
@@ -109,11 +126,38 @@ def for_array(item: inspect.Type, value: Any, path: str) -> str:
     """Say how to write ``value`` as an array of ``item``."""
     if not isinstance(item, inspect.StructType):
         return "" if isinstance(value, dict) else f"; put it in brackets: [{quoted(value)}]"
-    return f"; start each entry with [[{header(path)}]], in double brackets"
+    advice = f"; start each entry with [[{header(path)}]], in double brackets"
+    required = [field.encode_name for field in item.fields if field.required]
+    keys = f", and give it {', '.join(required)}" if required else ""
+    return for_balance(path, value) or advice + keys
+
+
+def for_balance(path: str, value: Any) -> str:
+    """Say how to expect a balance, if a wrong ``value`` at ``path`` seems to be meant as one."""
+    keys = header(path).split(".")
+    is_known_array = keys[0] == "expect" and keys[1:2] in (["metric"], ["receipts"])
+    if "expect" not in keys or is_known_array or not _BALANCE.search(f"{path} {value}"):
+        return ""
+    return f"; {EXPECTED_BALANCE}"
+
+
+def for_changing_rate(path: str, value: Any) -> str:
+    """Say how to write a workload's rate that is meant to change."""
+    if header(path) != "workload.rate" or not is_ramp(str(value)):
+        return ""
+    stages = '{ for = "10s", rate = "100/s" }, { for = "10s", rate = "600/s" }'
+    return f"; for a load that changes, replace rate and stop with stages = [{stages}]"
+
+
+def is_ramp(rate: str) -> bool:
+    """Whether an invalid rate seems to be meant as one that changes, such as "100 to 600"."""
+    return bool(re.search(r"(?i)ramp|[0-9](/[a-z]+)?\s*(\.\.|->?|to|:|\s)\s*[0-9]", rate))
 
 
 def for_table(fields: Collection[str], value: Any, path: str) -> str:
     """Say how to write ``value`` as a table with ``fields``."""
+    if advice := for_balance(path, value):
+        return advice
     if isinstance(value, list) and not path.endswith("]"):
         return f"; write [{header(path)}], in single brackets"
     if isinstance(value, str) and header(path) == "genesis.parties":

@@ -47,7 +47,7 @@ _BY_VALUE: Final = {
     "(?i)true|false|yes|no": "write true or false, in lower case",
     "(?i)null|nil": "leave the key out to get its default",
     r"-?[0-9]*,[0-9,.]+|-?\.[0-9]+|[0-9]+\.|0[0-9]+": (
-        "write a number like 1000 or 0.5, without commas or extra zeros"
+        "write a number like 1000 or 0.5, without commas or extra zeros; an array needs brackets"
     ),
     "[0-9]{1,4}([-/.][0-9]{1,4}){2}.*": "write an existing date like 2026-01-05 or, with a time, "
     "2026-01-05T09:00:00",

@@ -116,7 +116,16 @@ def user_code_error_message(error: Exception) -> str:
     what = f"{type(error).__name__}: {error}"
     if origin := error_origin(error, code):
         place = _location(origin.function, origin.file, origin.line)
-        return f"The {origin.culprit} raised {what}\n  {place}"
+        message = f"The {origin.culprit} raised {what}\n  {place}"
+        is_own_error = traceback.extract_tb(error.__traceback__)[-1].filename == origin.file
+        is_meant_as_refusal = is_own_error and type(error) in (
+            ValueError,
+            AssertionError,
+            Exception,
+        )
+        if is_meant_as_refusal and origin.kind == "contract":
+            message += '\nTo refuse a call instead, write self.require(condition, "reason").'
+        return message
     # The user's code is not in the traceback, but may have returned something invalid.
     suspect = next((name for name in code if code[name] in MISUSES), None)
     if suspect is None:

@@ -26,8 +26,8 @@ LONG_RUN: Final = 10_000
 """The number of transactions from which the user is told of the load's size; about ten seconds."""
 _THOUSANDS: Final = re.compile(r"[0-9],0[0-9]")
 """Matches a number such as 3,000, whose second part can't be meant as a further rate."""
-_MAYBE_THOUSANDS: Final = re.compile(r"(?<![0-9.])[0-9]{1,3}(,[0-9]{3})+(?![0-9])")
-"""Matches a list such as 2,500, which could also be one number."""
+_MAYBE_THOUSANDS: Final = re.compile(r"(?<![0-9.])[0-9],[0-9]{3}(?![0-9])")
+"""Matches a list such as 2,500, which could also be one rate. 50,100 is far likelier a list."""
 
 
 def with_rates(request: Request) -> Request:
@@ -44,7 +44,8 @@ def with_rates(request: Request) -> Request:
     if separator == RANGE and not changes.limits:
         raise Refused(
             f"--rate {rate} searches for the highest rate that meets a limit: "
-            'add --limit "p99 < 1s", or list the rates with commas'
+            'add --limit "p99 < 1s", or list the rates with commas. '
+            "For one run whose load changes, give --stage 10s:100 --stage 10s:600 instead"
         )
     # Load the scenario with each rate, to validate them all and to find the index of the workload.
     purpose = Purpose.SEARCH if separator == RANGE else Purpose.RUN
@@ -66,7 +67,7 @@ def _rates(text: str) -> tuple[list[str], str]:
     values = [value.strip() for value in text.split(separator)]
     if separator == RANGE and (len(values) != 2 or "," in text):
         raise Refused(f"--rate {text}: expected a list like 200,1000, or one range like 500..5000")
-    if number := _MAYBE_THOUSANDS.search(text):
+    if len(values) == 2 and (number := _MAYBE_THOUSANDS.search(text)):
         listed = number[0].split(",")
         output.note(
             f"warning: --rate {text}: a comma separates two rates, so this tests "

@@ -14,6 +14,7 @@ from typing import Final
 from chainsim._version import __version__
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import to_valid_unicode
+from consensus.declaring.lookup import PROTOCOLS
 from scenarios.errors import typo_hint
 from scenarios.support.paths import has_folder
 from scenarios.support.short_lists import join_capped
@@ -190,6 +191,8 @@ def _find_run_folder(argument: str, runs: Path, taken: Collection[Path]) -> Path
         shown = join_capped(matching, 5, " …")
         raise RunNotFound(f'"{argument}" is ambiguous; it matches {len(matching)} runs: {shown}')
     hint = typo_hint(argument, names) or f"; {runs}/ holds {len(names)} runs"
+    if argument.lower() in PROTOCOLS:
+        hint = "; to compare protocols, use chainsim run SCENARIO --protocol pbft,qbft,raft"
     raise RunNotFound(f'run "{argument}" was not found{hint}')
 
 

@@ -27,6 +27,8 @@ class Origin(NamedTuple):
     function: str
     file: str
     line: int | None
+    kind: str
+    """The kind of the code, such as "check"."""
 
 
 def error_origin(error: Exception, code: UsersCode) -> Origin | None:
@@ -51,7 +53,7 @@ def origin_in(frames: Iterable[tuple[FrameType, int]], code: UsersCode) -> Origi
             continue
         name = running or candidates[0]
         place = frame.f_code
-        origin = Origin(f"{code[name]} {name}", place.co_name, place.co_filename, line)
+        origin = Origin(f"{code[name]} {name}", place.co_name, place.co_filename, line, code[name])
     return origin
 
 

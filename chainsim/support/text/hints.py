@@ -111,8 +111,12 @@ def public_function[C: Callable[..., Any]](
     def call(*arguments: object, **options: object) -> object:
         __tracebackhide__ = True
         refuse_unknown_keywords(options)
-        with standard_context():
-            return function(*arguments, **options)
+        try:
+            with standard_context():
+                return function(*arguments, **options)
+        except TypeError as wrong:
+            _add_parameters(wrong, function)
+            raise
 
     async def call_async(*arguments: object, **options: object) -> object:
         __tracebackhide__ = True
@@ -121,6 +125,14 @@ def public_function[C: Callable[..., Any]](
             return await function(*arguments, **options)
 
     return cast(C, wraps(function)(call_async if inspect.iscoroutinefunction(function) else call))
+
+
+def _add_parameters(error: TypeError, function: Callable[..., object]) -> None:
+    """List a function's keywords in Python's error about the number of its arguments."""
+    # Such an error arises before the function has a frame.
+    is_of_call = error.__traceback__ is not None and error.__traceback__.tb_next is None
+    if is_of_call and (known := _keywords(function)):
+        error.args = (f"{error}\n  it takes: {', '.join(f'{name}=' for name in known)}",)
 
 
 @cache

@@ -62,8 +62,9 @@ class Table[Row]:
 class Rows[Row]:
     """The rows of a table, sorted by their keys.
 
-    ``table[key]``, ``table[key] = row``, ``del table[key]``, ``key in table``, ``get``, ``items``
-    and ``len`` work as for a dict. A loop yields the rows, not the keys, and may change the table.
+    ``table[key]``, ``table[key] = row``, ``del table[key]``, ``key in table``, ``get``, ``keys``,
+    ``values``, ``items`` and ``len`` work as for a dict. A loop yields the rows, not the keys, and
+    may change the table.
     """
 
     def __init__(self, table: Table[Row], ctx: TxContext, contract: str) -> None:
@@ -96,6 +97,14 @@ class Rows[Row]:
         """The row with the lowest key; None if the table is empty."""
         first = self._first_entry()
         return None if first is None else self._row(*first)
+
+    def keys(self) -> list[RowKey]:
+        """The keys, in their order."""
+        return [key_of(text, entry) for text, entry in self._entries()]
+
+    def values(self) -> list[Row]:
+        """The rows, in the order of their keys."""
+        return list(self)
 
     def items(self) -> Iterator[tuple[RowKey, Row]]:
         """Yields each key with its row."""
@@ -135,6 +144,10 @@ class Rows[Row]:
 
     def __iter__(self) -> Iterator[Row]:
         return (self._row(text, entry) for text, entry in self._entries())
+
+    def __reversed__(self) -> Iterator[Row]:
+        # Python's default would take the table for a list, and read the keys from len - 1 to 0.
+        return reversed(self.values())
 
     def __len__(self) -> int:
         state = self._ctx.block.state

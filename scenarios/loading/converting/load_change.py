@@ -25,6 +25,7 @@ from scenarios.loading.reading.phase import Read, is_within
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.syntax.changes import SANDBOX, Purpose, Wording
+from scenarios.syntax.field_remedies import is_ramp
 from scenarios.values.units import (
     UnitError,
     parse_duration,
@@ -175,7 +176,10 @@ def _rate_and_length(read: Read) -> tuple[int | None, int | None]:
     try:
         rate = None if given.rate is None else parse_rate(rate_with_unit(given.rate))
     except UnitError as error:
-        raise _load_error(read, str(error)) from None
+        problem, stage = str(error), read.applied.wording.stage
+        if is_ramp(str(given.rate)):
+            problem += f"; for a load that changes, give {stage} 10s:100 {stage} 10s:600 instead"
+        raise _load_error(read, problem) from None
     try:
         length_us = None if given.duration is None else parse_duration(given.duration)
     except UnitError as error:

@@ -19,6 +19,7 @@ from msgspec.structs import replace
 from nodes.ledger.conventions.currencies import TOKEN_PREFIX, decimal_places_of
 from nodes.ledger.values.records import EXCHANGE, MINISTRY
 from scenarios.errors import ScenarioError, typo_hint, unknown
+from scenarios.faults import FAULTS
 from scenarios.loading.reading.phase import Read
 from scenarios.loading.reading.sources import Source
 from scenarios.market.genesis import first_business_day
@@ -34,6 +35,7 @@ from scenarios.plan.needed_days import opens_days
 from scenarios.schema import Scenario
 from scenarios.support.data_files import shipped_calendars
 from scenarios.syntax.conversion import entries, is_fully_converted
+from scenarios.syntax.field_remedies import EXPECTED_BALANCE
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.raw import Raw, array_at, named_tables, tables, tables_with_paths
 from scenarios.syntax.shorthands import NAMED_BY_PARTY
@@ -331,6 +333,13 @@ def _traders(workload: Auction | Dvp, scenario: Scenario) -> list[str]:
 
 def _missing_verb_message(step: Raw) -> str:
     """Return the error message for a step without a known verb, with a hint if one is misspelt."""
+    if fault := next((key for key in step if key in FAULTS), None):
+        example = 'faults = ["crash node=leader at=2s for=10s"]'
+        return f"{fault} is a fault, not a step; list it at the top level, as in {example}"
+    if step.keys() & {"expect", "balance"}:
+        return f"an expectation is not a step; {EXPECTED_BALANCE}"
+    if step.keys() & {"wait", "sleep"} and step.keys() <= {"wait", "sleep", "at"}:
+        return 'a pause is not a step; give the next step its time, like at = "5s"'
     hints = (typo_hint(key, VERB_NAMES) for key in step)
     hint = next(filter(None, hints), ".")
     return (

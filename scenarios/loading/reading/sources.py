@@ -39,6 +39,12 @@ MAX_SAVED_BYTES: Final = 2_500_000_000
 the ten million transactions that a workload may have."""
 
 MAX_DEPTH: Final = 64
+_PYTHON_NAME: Final = re.compile(r".*\.py(:\w+)?|[\w.]{2,}:[A-Z]\w*")
+_PYTHON_CODE: Final = (
+    "this is Python code, not a scenario. Name a contract in a scenario file, as in "
+    'contracts.fee.code = "fee:Fee"; give a protocol with --protocol module:Class; run tests with '
+    "pytest"
+)
 _TOO_DEEP: Final = f"tables and arrays are nested too deeply (at most {MAX_DEPTH} levels)"
 _KEY: Final = r"""(?:[\w-]++|"[^"\n]*+"|'[^'\n]*+')"""
 _DEEP_KEY: Final = re.compile(
@@ -237,7 +243,13 @@ def read_text(argument: str) -> str:
     saved = Path(argument, "scenario.toml")
     if argument and saved.is_file():
         _fail(argument, f"this is a folder; give its scenario instead: {saved}")
+    if _PYTHON_NAME.fullmatch(argument):
+        _fail(argument, _PYTHON_CODE)
     if not has_folder(argument) and not argument.endswith(".toml"):
+        if Path(f"{argument}.toml").is_file():
+            _fail(
+                argument, f"no shipped scenario has this name; for your file, write {argument}.toml"
+            )
         hint = did_you_mean(argument, shipped())
         file = "; a file's name has a / or ends in .toml"
         _fail(argument, f'no shipped scenario is called "{argument}"{hint}{file}')

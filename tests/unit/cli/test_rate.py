@@ -110,10 +110,13 @@ def test_wrong_load_is_refused_before_any_run(chainsim: Chainsim, arguments, mes
     assert not Path("runs").exists()
 
 
-@pytest.mark.parametrize(("rates", "warns"), [("2,500/s", True), ("500,3000", False)])
+@pytest.mark.parametrize(
+    ("rates", "warns"),
+    [("2,500/s", True), ("500,3000", False), ("100,300,600", False), ("50,100", False)],
+)
 def test_list_that_reads_as_one_number_keeps_its_rates_and_gets_a_warning(capsys, rates, warns):
     values, _ = rate_options._rates(rates)
-    assert len(values) == 2
+    assert len(values) == rates.count(",") + 1
     assert ("comma" in capsys.readouterr().err) == warns
 
 

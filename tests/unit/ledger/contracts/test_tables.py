@@ -53,3 +53,13 @@ def test_emptying_a_table_from_its_front_reads_each_row_a_few_times() -> None:
         while len(shelf.rows):
             del shelf.rows[shelf.rows.first()]
     assert get.call_count <= 5 * count
+
+
+def test_keys_values_and_reversed_follow_the_order_of_the_keys() -> None:
+    shelf = SHELF.instance(TxContext(Market(SHELF).ledger.reader().block, None))
+    rows = {5: 50, 0: 70, 1: 10}
+    for key, row in rows.items():
+        shelf.rows[key] = row
+    assert (shelf.rows.keys(), shelf.rows.values()) == ([0, 1, 5], [70, 10, 50])
+    assert list(reversed(shelf.rows)) == [50, 10, 70]
+    assert dict(shelf.rows) == rows

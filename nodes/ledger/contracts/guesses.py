@@ -1,0 +1,94 @@
+"""Gives advice on a wrong guess in a contract, such as Solidity's ``emit`` or a missing argument.
+
+The advice is added to Python's own error, so that no read of an attribute becomes slower.
+"""
+
+from typing import Final
+
+from nodes.ledger.contracts.contract import Contract
+from nodes.ledger.contracts.tables import Rows, Table
+
+MODULE: Final = "chainsim.contracts"
+EXPORTS: Final = (
+    "Blocked",
+    "Contract",
+    "Debt",
+    "Hold",
+    "Money",
+    "PartyId",
+    "Pending",
+    "Table",
+    "call",
+    "figure",
+    "invariant",
+)
+"""The names in ``MODULE``, which this package can't import."""
+
+_ADVICE: Final = {
+    "view pure": "mark a method that only reads with @figure, or with @call if parties call it",
+    "external public": "mark a method that parties call with @call",
+    "internal private nonreentrant": "leave it out; a method without @call is private",
+    "payable": "mark the method with @call, and take the sender's money with self.reserve(amount)",
+    "constructor deploy init": "declare settings in the class, like `fee: int = 1`",
+    "emit event log": "there are no events; return the value, which goes into the receipt",
+    "msg tx caller": "the caller is self.sender, and an amount is an argument of the type Money",
+    "block timestamp": "the time is self.now, and the business day self.today",
+    "revert": 'refuse a call with self.require(condition, "reason")',
+    "transfer transferfrom send": "write self.pay(self.reserve(amount), amount, to=party)",
+    "balanceof balances": "write self.balance(party, asset)",
+    "totalsupply": "write self.supply(series)",
+    "mapping hashmap storage state": "keep state in a table, like `counts = Table(int)`",
+    "address": "a party has the type PartyId, and the contract's name is self.id",
+    "uint uint256 int128 int256": "use int, or Money for an amount",
+}
+"""Advice by the names of Solidity and Vyper, in lower case and without underscores."""
+
+_TABLE: Final = "declare a table with the type of its rows alone, like `counts = Table(int)`"
+_USAGE: Final = {
+    "Contract.pay()": _ADVICE["transfer transferfrom send"],
+    "call() missing": "write @call without brackets",
+    "Table.__init__()": _TABLE,
+    f"Too many arguments for {Table}": _TABLE,
+    "Missing required argument 'asset'": 'write Money(5, "USD")',
+}
+"""Advice by the beginning of the message of a ``TypeError``, which has no other details."""
+
+
+def advice_on_guess(error: BaseException | None) -> str:
+    """The end of the message of a contract's error; empty if there is no advice."""
+    match error:
+        case NameError(name=str(name)):
+            if name in _members():
+                return f"; write self.{name}"
+            return _import_advice(name) or _foreign_advice(name)
+        case ImportError(name="chainsim", name_from=str(name)):
+            return _import_advice(name) or _foreign_advice(name)
+        case ImportError(name=module, name_from=str(name)) if module == MODULE:
+            return _foreign_advice(name) or f"; it has {', '.join(EXPORTS)}"
+        case AttributeError(obj=Contract(), name=str(name)):
+            return _foreign_advice(name) or f"; every contract has {', '.join(_members())}"
+        case AttributeError(obj=Rows()):
+            return (
+                "; a table has table[key] = row, del, in, len, get, first, keys, values and items"
+            )
+        case TypeError():
+            for beginning, advice in _USAGE.items():
+                if str(error).startswith(beginning):
+                    return f"; {advice}"
+    return ""
+
+
+def _members() -> list[str]:
+    return [name for name in dir(Contract) if not name.startswith(("_", "on_"))]
+
+
+def _import_advice(name: str) -> str:
+    return f"; write: from {MODULE} import {name}" if name in EXPORTS else ""
+
+
+def _foreign_advice(name: str) -> str:
+    word = name.lower().replace("_", "")
+    for names, advice in _ADVICE.items():
+        if word in names.split():
+            return f"; {advice}"
+    return ""

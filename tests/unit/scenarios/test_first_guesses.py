@@ -1,0 +1,154 @@
+"""The first error about a newcomer's guess names all that is missing, or shows the right form."""
+
+import re
+from enum import Enum
+from typing import Literal
+
+import pytest
+
+import chainsim.contracts
+from chainsim.contracts import Contract, Table, call
+from chainsim.testing import cluster
+from consensus.declaring.lookup import import_named
+from consensus.errors import ConfigurationError
+from nodes.ledger.contracts.guesses import EXPORTS
+from nodes.ledger.contracts.program import ContractProgram
+from scenarios.errors import ScenarioErrors
+from tests.options import load, load_text
+from tests.unit.ledger.contracts.market import Market
+
+MARKET = 'parties = ["alice", "bob"]\n'
+ISSUE = '[[steps]]\nissue = "100 USD"\nto = "alice"\n'
+SHOP = f'[contracts.shop]\ncode = "{__name__}:Shop"\n'
+
+
+class Size(Enum):
+    SMALL = "small"
+
+
+class Shop(Contract):
+    stock = Table(int)
+
+    @call
+    def order(self, side: Literal["buy", "sell"], sizes: list[Size]) -> None:
+        pass
+
+    def emitting(self) -> None:
+        self.emit("Sold")
+
+    def popping(self) -> None:
+        self.stock.pop(1)
+
+    def requiring(self) -> None:
+        require(True, "never")  # noqa: F821
+
+
+def errors_of(text: str) -> str:
+    with pytest.raises(ScenarioErrors) as raised:
+        load_text(MARKET + ISSUE + text)
+    return str(raised.value)
+
+
+def order(arguments: str) -> str:
+    return f'{SHOP}[[steps]]\nby = "bob"\ncall = "shop.order({arguments})"'
+
+
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ('[[steps]]\npay = "1 USD"', ["`from`", "`to`"]),
+        ('[[faults]]\nkind = "crash"', ["`at`", "`node`"]),
+        ('[[faults]]\nkind = "partition"', ["`at`", "groups"]),
+        ("[expect.metric]", ["[[expect.metric]]", "name, value"]),
+        ('expect = "refused"', ["expect_code ="]),
+        ('[[steps]]\ncrash = "leader"', ["faults = ["]),
+        ('[[steps]]\nwait = "5s"', ["at ="]),
+        (order(""), ["side", "sizes"]),
+        (order("side='hold', sizes=[]"), ["'buy', 'sell'"]),
+        (order("side='buy', sizes=['big']"), ["'small'"]),
+        ('[[workload]]\nkind = "transfers"\nstop = "9s"\nrate = "10/s to 60/s"', ["stages ="]),
+    ],
+)
+def test_first_error_names_all_that_the_entry_needs(text: str, words: list[str]) -> None:
+    errors = errors_of(text)
+    assert [word for word in words if word not in errors] == []
+
+
+@pytest.mark.parametrize(
+    "guess",
+    [
+        '[expect]\nbalance = "100 USD"',
+        '[[steps]]\nexpect = "alice has 100 USD"',
+        '[expect]\nalice = "100 USD"',
+        "[expect.balances]\nalice = 100",
+        '[[expect]]\nparty = "alice"\nhas = "100 USD"',
+    ],
+)
+def test_advice_on_expecting_a_balance_is_a_valid_expectation(guess: str) -> None:
+    lines = re.findall(r'\[\[[\w.]+\]\]|\w+ = "[^"]+"', errors_of(guess))
+    scenario = load_text(MARKET + ISSUE + "\n".join(lines))
+    assert [row.account for row in scenario.expect.balance] == ["alice"]
+
+
+def test_whole_number_of_gold_is_first_offered_in_ounces() -> None:
+    gold = '[[genesis.series]]\nid = "GOLD"\ninstrument = "commodity"\n'
+    errors = errors_of(f'{gold}[[steps]]\nissue = "100000 GOLD"\nto = "bob"')
+    assert 'write "100000 oz GOLD"' in errors
+
+
+@pytest.mark.parametrize(
+    ("guess", "name"),
+    [("shop.py:A", "shop:A"), ("./my/shop.py:A", "my.shop:A"), ("../shop.py:A", "shop:A")],
+)
+def test_file_in_place_of_a_module_gets_the_name_of_the_module(guess: str, name: str) -> None:
+    with pytest.raises(ConfigurationError, match=f'write "{name}"'):
+        import_named(guess, "check")
+
+
+@pytest.mark.parametrize(
+    ("source", "advice"),
+    [
+        ("@view\ndef total(self): pass", "@figure"),
+        ("from chainsim.contracts import external", "@call"),
+        ("from chainsim.contracts import Table\nTable[str, int]", "Table(int)"),
+        ("from chainsim.contracts import Money\nMoney('5 USD')", 'Money(5, "USD")'),
+        ("from chainsim import Money", "from chainsim.contracts import Money"),
+    ],
+)
+def test_unknown_name_in_the_module_of_a_contract_gets_advice(
+    tmp_path, monkeypatch, source: str, advice: str
+) -> None:
+    (tmp_path / "guessed_contract.py").write_text(source)
+    monkeypatch.syspath_prepend(tmp_path)
+    assert advice in errors_of('[contracts.shop]\ncode = "guessed_contract:Shop"')
+
+
+@pytest.mark.parametrize(
+    ("method", "advice"),
+    [("emitting", "no events"), ("popping", "del, in"), ("requiring", "self.require")],
+)
+def test_unknown_name_in_a_method_of_a_contract_gets_advice(method: str, advice: str) -> None:
+    program = ContractProgram(Shop, "shop", {})
+    with pytest.raises((NameError, AttributeError), match=advice):
+        program.ask(Market(program).ledger.reader(), method)
+
+
+def test_advice_knows_the_public_names_of_contracts() -> None:
+    assert list(EXPORTS) == chainsim.contracts.__all__
+
+
+@pytest.mark.parametrize(
+    ("guess", "advice"), [("fee", "write fee.toml"), ("fee.py", "Python"), ("fee:Fee", "Python")]
+)
+def test_other_file_in_place_of_a_scenario_gets_advice(
+    tmp_path, monkeypatch, guess: str, advice: str
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "fee.toml").write_text(MARKET)
+    with pytest.raises(ScenarioErrors, match=advice):
+        load(guess)
+
+
+def test_too_many_arguments_of_a_public_function_list_its_keywords() -> None:
+    with pytest.raises(TypeError, match="protocol="):
+        cluster(4, "raft")
