@@ -77,7 +77,7 @@ class Reason(_CheckedName):
     OLD_VIEW = "old-view", Outcome.IGNORED
     """Its view is over, or it would begin a view that has begun."""
     OLD_HEIGHT = "old-height", Outcome.IGNORED
-    """Its height is decided (under PBFT's agreement: stable)."""
+    """Its height is decided. PBFT counts votes until a checkpoint covers it."""
     OLD_EPOCH = "old-epoch", Outcome.IGNORED
     """Its epoch is over."""
     ALREADY_EXECUTED = "already-executed", Outcome.IGNORED
@@ -198,7 +198,7 @@ class Reason(_CheckedName):
     NOT_HANDLED = "not-handled", Outcome.UNKNOWN
     """It is under way, queued or lost."""
     UNREPORTED = "unreported", Outcome.UNKNOWN
-    """A client, an observer, an attacker or your own code handled it."""
+    """A client, a light observer, an attacker or your own code handled it."""
 
 
 REFUSALS: Final = frozenset(reason for reason in Reason if reason.outcome is Outcome.REFUSED)

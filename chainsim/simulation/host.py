@@ -156,8 +156,7 @@ class SimHost(Processor):
 
     def _watch_outcomes(self) -> None:
         assert self.inbox is None, "a run that follows its messages in order has no look-ahead"
-        scheduler = self._world.scheduler
-        self._outcomes = OutcomeWatch(self.id, self._world.recorder, lambda: scheduler.now_us)
+        self._outcomes = OutcomeWatch(self.id, self._world.recorder)
         if isinstance(self.node, Validator):
             self.node.report_outcomes_to(self._outcomes)
 
@@ -263,7 +262,7 @@ class SimHost(Processor):
         """Replace the node's event handler, and cancel the timers whose keys are in ``forget``."""
         self.handler = self._recorded(self._transcribed(handle))
         if self._outcomes is not None:
-            self.handler = self._outcomes.watched(self.handler, lambda: self.arrival_id)
+            self.handler = self._outcomes.watched(self.handler, self)
         assert self.node is not None
         # ``count`` is a shortcut that tallies a vote without calling the handler. It must be off if
         # a fault has wrapped the handler, or if anything needs to observe each step.

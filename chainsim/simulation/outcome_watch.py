@@ -7,6 +7,7 @@ on a message long after its arrival: the replica has kept it, or a user's ``hand
 from collections.abc import Callable
 from typing import Final
 
+from chainsim.simulation.processor import Processor
 from chainsim.simulation.scheduler import RECEIVER_SHIFT
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records.transient import MessageHandled
@@ -45,25 +46,27 @@ def _key(message: Message) -> object:
 class OutcomeWatch:
     """The ``OutcomeObserver`` of one process. It emits a ``MessageHandled`` for each report."""
 
-    def __init__(self, node: NodeId, recorder: Recorder, now_us: Callable[[], int]) -> None:
+    def __init__(self, node: NodeId, recorder: Recorder) -> None:
         self._node: Final = node
         self._recorder: Final = recorder
-        self._now_us: Final = now_us
+        self._now_us = 0
+        """The virtual time of the event that is being handled."""
         self._arriving: Message | None = None
         """The message that is being handled, until the validator has reported on it."""
         self._flight = 0
         self._unreported: Final = _Flights()
         self._kept: Final = _Flights()
 
-    def watched(self, handle: Handler, arrival_id: Callable[[], int]) -> Handler:
-        """Wrap a node's handler, so that each message gets a record even if nothing reports on it.
-        ``arrival_id`` returns the id of the event that brought the current message."""
+    def watched(self, handle: Handler, host: Processor) -> Handler:
+        """Wrap a host's handler, so that each message gets a record even if nothing reports on
+        it."""
 
         def watched(event: Event) -> list[Effect]:
+            self._now_us = event.now_us if host.clock is None else host.clock.read_at_us
             if type(event) is not Receive:
                 return handle(event)
             self._arriving = event.message
-            self._flight = arrival_id() >> RECEIVER_SHIFT
+            self._flight = host.arrival_id >> RECEIVER_SHIFT
             effects = handle(event)
             if self._arriving is not None:
                 self._arriving = None
@@ -94,5 +97,5 @@ class OutcomeWatch:
         reason = reason or Reason.UNREPORTED
         if reason.outcome is Outcome.KEPT:
             self._kept.add(message, flight)
-        record = MessageHandled(self._now_us(), self._node, flight, reason, is_resumed)
+        record = MessageHandled(self._now_us, self._node, flight, reason, is_resumed)
         self._recorder.detail(record)

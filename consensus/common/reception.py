@@ -17,9 +17,9 @@ class Reception(ABC):
         """Whether a user has overridden ``before_handling``. If not, its calls are saved."""
 
     def before_handling(self, message: Message) -> Message | None:
-        """Gets each arriving message before any check, so it may be forged. Return it, a changed
-        copy, or None to drop it. A copy must still pass the check of its signature. An early
-        message comes again when it leaves its buffer."""
+        """Gets each message before any check, so it may be forged. Return it, a changed copy to
+        check and handle, or None to drop it. An early message comes again when it leaves its
+        buffer. The ledger's queries and executed requests don't come here."""
         return message
 
     @abstractmethod

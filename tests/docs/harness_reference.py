@@ -13,6 +13,7 @@ from chainsim.testing.operations.queries import Readings
 from chainsim.testing.parties.party import SimulatedParty
 from chainsim.users_protocols.protocol_run import run
 from consensus.declaration import Declaration
+from consensus.outcomes import Outcome, Reason
 from consensus.pbft.replica import Replica
 from consensus.protocol import ConsensusProtocol
 from scenarios.syntax.descriptions import as_text
@@ -102,10 +103,20 @@ def declaration() -> str:
     return table(("field", "meaning"), rows)
 
 
+def reasons() -> str:
+    rows = []
+    for outcome in Outcome:
+        for reason in Reason:
+            if reason.outcome is outcome:
+                rows.append((outcome.value, f"`{reason}`", meaning(Reason, reason.name)))
+    return table(("outcome", "reason", "meaning"), rows)
+
+
 TABLES: dict[str, Callable[[], str]] = {
     "kit-arguments": arguments,
     "kit-operations": operations,
     "kit-readings": lambda: _members("reading", Readings, _public_names(Readings)),
+    "message-reasons": reasons,
     "kit-party": lambda: _members("call", SimulatedParty, _public_names(SimulatedParty)),
     "node-members": node,
     "replica-members": lambda: _members(

@@ -31,7 +31,7 @@ def unused_hooks(variant: type) -> Iterator[str]:
     yield from _unsupported_hooks(variant)
     inherited = [hook for hook in HOOKS if hasattr(variant, hook) and hook not in vars(variant)]
     for name in vars(variant):
-        if (hint := typo_hint(name, inherited)) and not _may_be_called(name, variant):
+        if (hint := _hook_hint(name, inherited)) and not _may_be_called(name, variant):
             yield f"{variant.__name__}.{name} overrides no hook{hint}"
 
     # Now the mixins. Compare their methods only with the hooks that the user has not overridden:
@@ -40,7 +40,10 @@ def unused_hooks(variant: type) -> Iterator[str]:
     for hook in inherited:
         owner = next((base for base in variant.__mro__ if hook in vars(base)), None)
         if owner is not None and _is_shipped(owner):
-            unchanged[hook] = owner
+            # Name the class that the user has listed, which may have inherited the hook.
+            unchanged[hook] = next(
+                base for base in variant.__mro__ if _is_shipped(base) and issubclass(base, owner)
+            )
     for base in variant.__mro__[1:]:
         if _is_shipped(base) or getattr(base, "_is_protocol", False):  # an interface has only stubs
             continue
@@ -66,20 +69,26 @@ def _unsupported_hooks(variant: type) -> Iterator[str]:
             )
 
 
+def _hook_hint(name: str, hooks: list[str]) -> str:
+    """Suggest the hook that ``name`` misspells, also by a plain verb such as ``before_handle``."""
+    as_gerund = name.removesuffix("e") + "ing"
+    return f'; did you mean "{as_gerund}"?' if as_gerund in hooks else typo_hint(name, hooks)
+
+
 def _is_shipped(base: type) -> bool:
     return base.__module__.partition(".")[0] in ("consensus", "chainsim")
 
 
 def _remedy(base: type, name: str, method: FunctionType, unchanged: dict[str, type]) -> str:
     """Return advice on making a mixin's method take effect as a hook, or "" if it resembles none.
-    ``unchanged`` maps each hook that is not overridden to the shipped class that defines it."""
+    ``unchanged`` maps each hook that is not overridden to the shipped class that provides it."""
     if getattr(method, "__isabstractmethod__", False):
         return ""
     if name in unchanged:
         return f"; list {base.__name__} before {unchanged[name].__name__} in the base classes"
     for hook, owner in unchanged.items():
-        hint = typo_hint(name, [hook])
-        if hint and _takes_arguments_of(method, vars(owner)[hook]):
+        hint = _hook_hint(name, [hook])
+        if hint and _takes_arguments_of(method, getattr(owner, hook)):
             return hint
     return ""
 

@@ -153,7 +153,7 @@ class Readings(GivesHints):
 
         A row has ``at_us``, ``from_``, ``to``, ``type``, ``view``, ``sequence``, the ``message``
         itself, and its ``fate``: ``delivered``, ``dropped``, or ``sent`` while it is under way or
-        held.
+        held. It also has the receiver's ``outcome``, ``reason``, ``kept_for`` and ``handled_us``.
         """
         if not self._simulation.recorder.messages:
             raise WrongUse("messages are not being kept: create the cluster with messages=True")
