@@ -29,8 +29,16 @@ _SYNONYMS: Final = {
 }
 """Other words for some kinds of faults and workloads."""
 
+_USUAL_UNITS: Final = {
+    "latency": "ms",
+    **dict.fromkeys(("issue", "pay", "sell", "redeem", "for"), " USD"),
+}
+"""The unit of an example, for fields whose text is parsed only after the conversion."""
 _GUESSED_KEYS: Final = {
-    "expect": ("expect_code", 'to expect a refusal, give its code, like expect_code = "E_FUNDS"'),
+    "expect": (
+        "expect_code",
+        'to expect a refusal, give its code, like expect_code = "E_FREE_BAL"',
+    ),
     "args": ("call", "write the arguments into the call, like \"fee.send(amount='5 USD')\""),
     "rate": ("workload", 'write workload = [{ kind = "transfers", rate = "100/s", stop = "10s" }]'),
 }
@@ -171,6 +179,14 @@ def for_string(value: Any) -> str:
     if isinstance(value, list):
         return "; give one value, without brackets"
     return "" if isinstance(value, dict) else f'; put it in quotes: "{quoted(value)}"'
+
+
+def for_bare_number(path: str, value: Any) -> str:
+    """Say how to write a number with its unit, in a field for which quotes alone would not do."""
+    unit = _USUAL_UNITS.get(path.rpartition(".")[2])
+    if unit is None or type(value) not in (int, Decimal):
+        return ""
+    return f'; write it with its unit, like "{quoted(value)}{unit}"'
 
 
 def for_choice(choices: Collection[Any], value: Any) -> str:

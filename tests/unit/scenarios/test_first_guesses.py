@@ -63,6 +63,8 @@ def order(arguments: str) -> str:
         ('expect = "refused"', ["expect_code ="]),
         ('[[steps]]\ncrash = "leader"', ["faults = ["]),
         ('[[steps]]\nwait = "5s"', ["at ="]),
+        ("[[steps]]\npay = 10", ['"10 USD"']),
+        ("[network]\nlatency = 50", ['"50ms"']),
         (order(""), ["side", "sizes"]),
         (order("side='hold', sizes=[]"), ["'buy', 'sell'"]),
         (order("side='buy', sizes=['big']"), ["'small'"]),
@@ -90,10 +92,10 @@ def test_advice_on_expecting_a_balance_is_a_valid_expectation(guess: str) -> Non
     assert [row.account for row in scenario.expect.balance] == ["alice"]
 
 
-def test_whole_number_of_gold_is_first_offered_in_ounces() -> None:
+def test_whole_number_of_gold_is_offered_in_ounces() -> None:
     gold = '[[genesis.series]]\nid = "GOLD"\ninstrument = "commodity"\n'
     errors = errors_of(f'{gold}[[steps]]\nissue = "100000 GOLD"\nto = "bob"')
-    assert 'write "100000 oz GOLD"' in errors
+    assert '"100000 oz GOLD"' in errors
 
 
 @pytest.mark.parametrize(
