@@ -452,7 +452,7 @@ def _error_location(error: Exception, scenario: Scenario) -> str:
     last = traceback.extract_tb(error.__traceback__)[-1]
     function, file, line = last.name, last.filename, last.lineno
     if origin := error_origin(error, users_code(scenario)):
-        _, function, file, line = origin
+        _, function, file, line, _ = origin
     place = f"{function} ({PurePath(file).name}:{line})"
     return f"{type(error).__name__} in {place}"
 
