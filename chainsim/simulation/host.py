@@ -135,6 +135,7 @@ class SimHost(Processor):
                 self.node.replica.core.on_refused = self._on_refused
             if self._world.recorder.inspects:
                 self.violations = getattr(self.node.replica, "violations", None)
+                self.view_timers = getattr(self.node.replica, "VIEW_TIMERS", ())
         if self._world.recorder.has_subscribers(MessageHandled):
             self._watch_outcomes()
         self.work_watched = self._world.recorder.work

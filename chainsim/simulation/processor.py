@@ -63,8 +63,8 @@ class Processor(HostBase):
     __slots__ = (
         "_cpu", "_fired_us", "_firings", "_world", "arrival_id", "busy_until_us", "computed",
         "connections", "cores", "count", "factor_ppm", "handler", "inbox", "ingress", "node",
-        "outbox", "recoveries", "released", "slowed_by", "timers", "verify_us", "violations",
-        "wake_id", "work_watched",
+        "outbox", "recoveries", "released", "slowed_by", "timers", "verify_us", "view_timers",
+        "violations", "wake_id", "work_watched",
     )
     # fmt: on
 
@@ -84,6 +84,8 @@ class Processor(HostBase):
         self.violations: Callable[[Collection[TimerKey]], Iterable[str]] | None = None
         """Evaluates the replica's invariants. It is called before each timer event, which is often
         enough to see any lasting state, and much cheaper than after each message."""
+        self.view_timers: Collection[TimerKey] = ()
+        """The timers that can end a view, if the replica's invariants are evaluated."""
         self._fired_us = self._firings = 0
         """The time of the latest timer event, and the number of timer events at that time."""
         self.arrival_id = 0
@@ -232,10 +234,26 @@ class Processor(HostBase):
         # A fault that waited for this timer may just have killed the process.
         if self.incarnation != incarnation:
             return
+        event = TimerFired(self.local(now_us), key, forced)
         if forced:
-            self._handle_forced(now_us, TimerFired(self.local(now_us), key, forced))
-        else:
-            self._work(now_us, TimerFired(self.local(now_us), key))
+            self._handle_forced(now_us, event)
+        elif effects := self._handle_timer(now_us, event):
+            self._finish(now_us, effects)
+
+    def _handle_timer(self, now_us: int, event: TimerFired) -> list[do.Effect]:
+        """Handle a timer, and record it if the replica stays in a view that this timer ends."""
+        if event.key not in self.view_timers:
+            return self.handler(event)
+        assert isinstance(self.node, Validator)
+        replica: Any = self.node.replica
+        reason = replica.reason_to_leave(event, self.node.mempool.executable())
+        # QBFT may decide a block in the new round at once, and is then in round 0 again.
+        view, executed = replica.view, replica.executed
+        effects = self.handler(event)
+        if reason and (replica.view, replica.executed) == (view, executed):
+            what = f"stayed in view {view} when its {event.key[-1]} timer expired, though {reason}"
+            self._world.recorder.detail(Inconsistent(now_us, self.id, what))
+        return effects
 
     def named_timers(self) -> dict[str, NamedTimer]:
         """The running timers of a validator's replica, by the names that tests and faults use."""
@@ -266,7 +284,7 @@ class Processor(HostBase):
     def _handle_forced(self, now_us: int, event: TimerFired) -> None:
         """Handle an early timer. If it starts a view change, tell the checks that a fault did."""
         request = self._view_request(cause=timer_name(event.key))
-        effects = self.handler(event)
+        effects = self._handle_timer(now_us, event)
         milestones = (effect.event for effect in effects if type(effect) is do.Milestone)
         if "view-change-started" in milestones:
             effects = [request, *effects]

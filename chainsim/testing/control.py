@@ -32,6 +32,7 @@ from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.assembly.settings import world_settings
 from chainsim.runs.follow_ups.needs import NOTHING, Needs, for_figures
 from chainsim.runs.live_business.recording import Recording
+from chainsim.simulation.status import holds_requests
 from chainsim.support.text.hints import raise_unknown_attribute
 from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.testing.arguments.durations import Duration
@@ -40,6 +41,13 @@ from chainsim.testing.arguments.transactions import Labels
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.failure_reports import black_box, verdict
 from chainsim.testing.false_passes import used_clusters
+from chainsim.testing.false_passes.deceptions import (
+    NOBODY_DECEIVED,
+    Deception,
+    complaint,
+    deceptions,
+    without_deceptions,
+)
 from chainsim.testing.false_passes.oversights import Oversight, Oversights, Review
 from chainsim.testing.false_passes.refusals import UnreadRefusals
 from chainsim.testing.false_passes.unfinished import Wait, claims_progress, provisionally
@@ -242,10 +250,11 @@ class Cluster(RequestOperations):
         self._oversights.result = result
         return result
 
-    def check(self, *names: str) -> RunResult:
+    def check(self, *names: str, deceived: bool = False) -> RunResult:
         """Raise ``CheckFailed`` if one of the checks, groups of checks or limits ``names`` fails,
         as in ``check("safety", "longest outage <= 3s")``. Without names, all checks and the
-        scenario's expectations apply.
+        scenario's expectations apply, and an honest chain must have each result that a client
+        believed. ``deceived=True`` requires a false one instead.
 
         To judge liveness or a limit, the cluster first runs on until nothing is outstanding. If an
         opaque protocol's laggard may be waiting for a new block, one transfer is submitted.
@@ -255,14 +264,17 @@ class Cluster(RequestOperations):
         with as_wrong_use():
             require_known(names, base)
         start_us = self._simulation.world.now_us
-        wait = self._wait_for_progress(names)
+        wait = self._wait_for_progress(names, deceived=deceived)
         if wait.probe_clients and self._send_probe(wait.probe_clients):
-            wait = self._wait_for_progress(names)
+            wait = self._wait_for_progress(names, deceived=deceived)
+        # A scenario that tolerates violations of safety also tolerates false results.
+        judges_results = deceived or (not names and base.expect.safety == "holds")
+        false_results = self._wait_for_results(wait.patience_us) if judges_results else []
         has_booted = self._stepper.now_us >= 0
         needs = for_figures(limit.name for limit in limits_among(names, base))
         result = self._judge(needs, is_concluded=has_booted and wait.is_conclusive())
         self._oversights.note_seen(result.checks, names)
-        errors = named_complaints(result, base, names) if names else complaints(result, base.expect)
+        errors = self._complaints(result, names, false_results, deceived=deceived)
         self.unmet_limits = unmet_limits(result, base, names)
         waited_us = self._simulation.world.now_us - start_us
         if wait.unserved:
@@ -278,18 +290,52 @@ class Cluster(RequestOperations):
             errors.append(verdict.progress_advice(waited_us))
         if errors:
             raise CheckFailed(verdict.failure(result, errors, base), self)
-        self._require_tested(names, result)
+        self._require_tested(names, result, deceived=deceived)
         verdict.warn_of_advice(result, names)
         return self._oversights.watched(result)
 
-    def _wait_for_progress(self, names: Sequence[str]) -> Wait:
+    def _wait_for_progress(self, names: Sequence[str], *, deceived: bool) -> Wait:
         """Run on for as long as ``check(*names)`` needs to judge its claims of progress."""
         operations = self._stepper.history.operation
         wait = Wait(names, self._simulation, self._recording, operations, self._oversights.required)
+        wait.expects_deception = deceived
         if claims_progress(names, self._recording.base.expect):
             while (until_us := wait.next_stop_us()) is not None:
                 self._run_on(until_us, wait)
         return wait
+
+    def _wait_for_results(self, patience_us: int) -> list[Deception]:
+        """Return the false results. An entry node may answer before any honest validator has the
+        block, so first run on while such a result can still come true."""
+        start_us, limit_us = self.now_us, self.now_us + patience_us
+        step_us = self._simulation.suite.cluster.bounds.repair_us
+        found = deceptions(self._stepper)
+        was_idle = False
+        while found and not any(deception.is_refuted for deception in found):
+            is_idle = self._is_settled() and not holds_requests(self._simulation.world)
+            # A validator may learn of a block only from a periodic message, so wait a whole step.
+            if (was_idle and is_idle) or self.has_ended or self.now_us >= limit_us:
+                return found
+            self._run(min(limit_us, self.now_us + step_us))
+            was_idle = is_idle
+            step_us *= 2
+            # Under load, an entry node may always be ahead with some newer result.
+            found = [one for one in deceptions(self._stepper) if one.answer.at_us <= start_us]
+        return [deception for deception in found if deception.is_refuted]
+
+    def _complaints(
+        self, result: RunResult, names: Sequence[str], found: list[Deception], *, deceived: bool
+    ) -> list[str]:
+        """The failures of ``check(*names, deceived=deceived)``; ``found`` has the false results."""
+        base = self._recording.base
+        if deceived and (names or base.expect.safety == "holds"):
+            result = replace(result, checks=tuple(without_deceptions(result.checks, found)))
+        errors = named_complaints(result, base, names) if names else complaints(result, base.expect)
+        if deceived and not found:
+            errors.append(NOBODY_DECEIVED)
+        elif found and not deceived:
+            errors.append(complaint(found))
+        return errors
 
     def _send_probe(self, clients: Sequence[str]) -> bool:
         """Cause a block with a transfer from one of ``clients``, and return whether that was
@@ -306,7 +352,7 @@ class Cluster(RequestOperations):
         if self._is_settled():
             self._wait_for_disks(self.now_us + wait.patience_us)
 
-    def _require_tested(self, names: Sequence[str], result: RunResult) -> None:
+    def _require_tested(self, names: Sequence[str], result: RunResult, *, deceived: bool) -> None:
         """Raise if a ``check(*names)`` without a failure has proved less than it claims. This never
         raises ``CheckFailed``, because a test may expect that error as the proof of a violation."""
         # Validators that were asked for a block for a whole time-out, and safely decided none, have
@@ -314,14 +360,17 @@ class Cluster(RequestOperations):
         state = self._simulation.suite.cluster
         has_waited = self.now_us >= state.requests.changed_us + state.bounds.timeout_us
         has_withstood = result.transactions.open and not result.chain and has_waited
-        if not has_withstood and (unjudged := unjudged_complaints(names, result.checks)):
+        # A client can be deceived without any block.
+        if not (has_withstood or deceived) and (
+            unjudged := unjudged_complaints(names, result.checks)
+        ):
             raise NotReached("\n".join(unjudged), self)
         if not claims_progress(names, self._recording.base.expect):
             return
         # A bare check of an idle network is a mistake only if the test's author wrote it. An async
         # test (``is_played``) ends with an automatic one.
         is_own_claim = not (names or self._simulation.measurement.is_played)
-        has_progress = result.chain or any(self.views.values())
+        has_progress = deceived or result.chain or any(self.views.values())
         if is_own_claim and not has_progress and self._recording.base.expect.liveness == "recovers":
             raise WrongUse(
                 "check() claims progress, but no block was decided: submit a request first, or "

@@ -9,8 +9,8 @@ that one and the first three. Rule numbers are those of ``consensus/pbft/README.
 """
 
 from abc import abstractmethod
-from collections.abc import Callable, Iterable
-from typing import Any, Final
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, ClassVar, Final
 
 from consensus.common.back_off import IDLE_INTERVALS
 from consensus.common.catch_up import STATUS
@@ -42,7 +42,7 @@ from consensus.messages import (
 )
 from consensus.outcomes import REFUSALS, OutcomeObserver, Reason
 from consensus.protocol import Parameters, TransferStatus
-from consensus.types import Committee, Sequence, View
+from consensus.types import Committee, NodeId, Sequence, View
 
 
 def check_parameters(parameters: Parameters) -> None:
@@ -65,6 +65,8 @@ that the test kit can refuse any other."""
 class Replica(Reception):
     """The protocol-independent part of a ``ConsensusProtocol``."""
 
+    VIEW_TIMERS: ClassVar[tuple[TimerKey, ...]]
+    """The timers that can end a view."""
     core: Core
 
     def __init__(
@@ -190,6 +192,11 @@ class Replica(Reception):
         """Handle a timer that a fault has cut short. A protocol overrides this for the timers whose
         handlers would look at the clock, and only wait again."""
         self._timers[key[0]]()
+
+    @abstractmethod
+    def reason_to_leave(self, timer: TimerFired, waiting: Mapping[NodeId, int]) -> str:
+        """For the simulator: describe why one of ``VIEW_TIMERS`` must end the view now, or return
+        "". ``waiting`` has each client's oldest request that the ledger can still execute."""
 
     @abstractmethod
     def held(self) -> dict[str, int]:

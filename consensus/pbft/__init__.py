@@ -79,4 +79,5 @@ that knows the first committee can follow these checkpoints to the newest, witho
 
 ``replica`` only routes events to these modules; ``core`` is the state that they share.
 ``waits`` describes what a stalled replica needs, and ``invariants`` what holds between events.
+``overdue`` says when a timer must end the view.
 """

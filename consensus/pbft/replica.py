@@ -5,7 +5,7 @@ The replica has no protocol logic of its own. Its components share their state t
 the package's README.
 """
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from typing import ClassVar, Final
 
 from consensus.causes import Cause
@@ -17,7 +17,7 @@ from consensus.common.self_checks.containers import Bound, LedgerFacts
 from consensus.common.state_transfer import TRANSFER
 from consensus.declaration import Declaration
 from consensus.effects import TimerKey
-from consensus.events import Boot, Executed
+from consensus.events import Boot, Executed, TimerFired
 from consensus.messages import (
     BatchReply,
     Commit,
@@ -28,7 +28,7 @@ from consensus.messages import (
     PrePrepare,
     ViewChange,
 )
-from consensus.pbft import containers, invariants
+from consensus.pbft import containers, invariants, overdue
 from consensus.pbft.catch_up import CatchUp
 from consensus.pbft.core import Core
 from consensus.pbft.current_view import CurrentView
@@ -45,7 +45,7 @@ from consensus.pbft.view_entrance import Entrance
 from consensus.pbft.waits import waits_for
 from consensus.protocol import Environment
 from consensus.replica_state.promises import Promises
-from consensus.types import View
+from consensus.types import NodeId, View
 
 __all__ = [
     "BATCH",
@@ -64,6 +64,7 @@ class Replica(replica.Replica):
 
     DECLARATION: ClassVar[Declaration] = PBFT
     TIMER_NAMES: ClassVar = (*replica.SHARED_TIMERS, "batch", "pace", "held", "request", "new-view")
+    VIEW_TIMERS = (REQUEST, NEW_VIEW)
     core: Core
     log = LogReader()
     """A copy of the entries above the stable checkpoint, by sequence number."""
@@ -130,6 +131,9 @@ class Replica(replica.Replica):
             self.core.proposer.end_interval()
         else:
             super()._expire_early(key)
+
+    def reason_to_leave(self, timer: TimerFired, waiting: Mapping[NodeId, int]) -> str:
+        return overdue.reason_to_leave(self.core, timer, waiting, self.DECLARATION.waives)
 
     def held(self) -> dict[str, int]:
         """Peak sizes of the log (``slots``), and of the per-sender buffers for later views

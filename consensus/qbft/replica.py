@@ -3,7 +3,7 @@
 See ``consensus/qbft/__init__.py`` for how the protocol works, and where each part lives.
 """
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from typing import ClassVar, Final
 
 from msgspec.structs import replace
@@ -14,11 +14,11 @@ from consensus.common.requests import FORWARD
 from consensus.common.self_checks.containers import Bound, LedgerFacts
 from consensus.declaration import Declaration
 from consensus.effects import TimerKey
-from consensus.events import Boot, Executed
+from consensus.events import Boot, Executed, TimerFired
 from consensus.idle import Idle
 from consensus.messages import Checkpoint
 from consensus.protocol import Environment
-from consensus.qbft import containers, invariants
+from consensus.qbft import containers, invariants, overdue
 from consensus.qbft.agreement import HELD, Agreement
 from consensus.qbft.catch_up import CatchUp
 from consensus.qbft.copies import Copies
@@ -35,7 +35,7 @@ from consensus.qbft.rounds import ROUND, Rounds
 from consensus.qbft.schedule import EMPTY, BlockSchedule
 from consensus.qbft.waits import waits_for
 from consensus.replica_state.promises import Promises
-from consensus.types import View
+from consensus.types import NodeId, View
 
 MAX_SAMPLED_INTERVALS: Final = 128
 """The longest round, in status intervals, that the simulator treats as periodic idle activity.
@@ -53,6 +53,7 @@ class Replica(replica.Replica):
         *replica.SHARED_TIMERS,
         *("batch", "held", "round", "empty", "own-block", "imported"),
     )
+    VIEW_TIMERS = (ROUND,)
     core: Core
 
     def __init__(self, environment: Environment) -> None:
@@ -114,6 +115,9 @@ class Replica(replica.Replica):
             self.core.proposer.end_interval()
         else:
             super()._expire_early(key)
+
+    def reason_to_leave(self, timer: TimerFired, waiting: Mapping[NodeId, int]) -> str:
+        return overdue.reason_to_leave(self.core, waiting)
 
     def idle(self, now_us: int) -> Idle | None:
         """Describe the periodic activity, which includes a capped round that awaits a quorum."""

@@ -60,6 +60,7 @@ from chainsim.trace.records import (
 )
 from chainsim.trace.records import Final as Confirmed
 from consensus.causes import Cause, parse_cause
+from consensus.certificates import signed_by_member
 from consensus.declaring.lookup import has_own_leader_rule
 from consensus.messages import NULL_DIGEST
 
@@ -111,7 +112,10 @@ class FollowsSpecification(Check):
         """The validators being checked; emptied at the first forbidden step."""
         self._parties: Final = context.roster.parties
         self._steps = 0
-        self._translated: Final = Translation()
+        # Verifying every proof again is costly, so that is done only for a user's variant.
+        self._translated: Final = Translation(
+            self._is_genuine if context.is_users_protocol else None
+        )
         self._reminders: Final = Reminders(self._facts, context.genesis, self._translated)
         self._rejected = False
         """Whether a safety rule is broken; that finding is always the last one."""
@@ -379,6 +383,13 @@ class FollowsSpecification(Check):
             return f"rule 32: accepted a batch with more requests than block_max_txs, {limit}"
         return ""
 
+    def _is_genuine(self, message: Any) -> bool:
+        """Whether a member has signed ``message``; True while its epoch's keys are unknown."""
+        committee, context = self._committees.get(message.epoch), self.context
+        if committee is None:
+            return True
+        return signed_by_member(context.chain, committee, context.verifier.verify, message)
+
     def _process_arrival(self, node: Validator, record: Arrived) -> None:
         message: Any = record.message
         rules, kind = self._specification, message.TYPE
@@ -387,6 +398,9 @@ class FollowsSpecification(Check):
             return
         if kind in _VOTES:
             rules.receives(node, message.sender, statement(message))
+            return
+        is_verified = kind in (VIEW_CHANGE, NEW_VIEW) and self.context.is_users_protocol
+        if is_verified and not self._is_genuine(message):
             return
         if kind == CHECKPOINT:
             rules.receives(node, message.sender, checkpoint_statement(message))

@@ -11,7 +11,8 @@ from chainsim.checks.base import Check, Text, one
 from chainsim.checks.safety.held_votes import subscribe_to_held_votes
 from chainsim.checks.safety.rules import SafetyRules
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import NodeChanged, Reached, Signed
+from chainsim.trace.records import Certified, NodeChanged, Reached, Signed
+from consensus.certificates import signed_by_member
 from consensus.messages import Checkpoint
 from consensus.types import Committee, Digest, NodeId, Sequence, View
 
@@ -48,6 +49,8 @@ class Quorums(SafetyRules):
         subscribe_to_held_votes(recorder, self._on_vote, (Checkpoint.TYPE,))
         recorder.subscribe(Reached, self._on_stable, ("checkpoint-stable",))
         recorder.subscribe(Reached, self._on_transfer, ("state-transfer-started",))
+        if self._context.is_users_protocol:  # verifying each proof again is costly
+            recorder.subscribe(Certified, self._on_certified)
 
     def forget(self, last: Sequence) -> None:
         self._voters = {key: voters for key, voters in self._voters.items() if key[0] > last}
@@ -66,6 +69,24 @@ class Quorums(SafetyRules):
         if self._epochs.at(record.sequence).ids == (record.node,):
             self._voters[record.sequence, Checkpoint.TYPE, 0, record.digest] = {record.node}
         self._judge(record, "took a checkpoint as stable", Checkpoint.TYPE, 0, self._crashed)
+
+    def _on_certified(self, record: Certified) -> None:
+        """Report a variant of the replica that keeps a stable checkpoint with an invalid proof."""
+        context, certified = self._context, record.checkpoint
+        committee = self._epochs.at(certified.sequence)
+        is_known = all(vote.epoch <= committee.epoch for vote in certified.proof)
+        if record.node not in context.honest or not is_known:
+            return
+        signers = {
+            vote.sender
+            for vote in certified.proof
+            if (vote.sequence, vote.digest) == (certified.sequence, certified.state.digest)
+            and signed_by_member(context.chain, committee, context.verifier.verify, vote)
+        }
+        if len(signers) < (needed := self._quorum(committee)):
+            what = "took a checkpoint as stable with {} valid CHECKPOINTs; {} are needed"
+            text = Text(what, len(signers), needed)
+            self._check.fail(record.at_us, record.node, certified.sequence, text, "no-quorum")
 
     def _on_transfer(self, record: Reached) -> None:
         """Report a node that fetches a state whose checkpoint no honest validator signed."""

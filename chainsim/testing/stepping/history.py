@@ -4,8 +4,10 @@ The simulation emits a *trace* of records. From it, ``History`` derives each val
 results that clients accepted, and the ledger's code (such as ``OK``) for each request.
 """
 
+from collections.abc import Container, Iterable
 from typing import Final
 
+from chainsim.checks.results import outcome_of
 from chainsim.testing.stepping.messages import MessageTable
 from chainsim.trace.records import Executed, Installed, NodeChanged, Reached, Record
 from chainsim.trace.records import Final as FinalRecord
@@ -13,6 +15,7 @@ from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.transactions import Transaction, decode
 from nodes.ledger.values.contract_records import RESULT
+from nodes.ledger.values.receipts import Receipt
 from scenarios.values.client_ids import party_of
 
 Name = tuple[bytes, str, int]
@@ -40,7 +43,7 @@ class History:
         """The ids of queued payments, by party and request number."""
         self.returned: Final[dict[tuple[str, int | None, int | None], str]] = {}
         """The JSON of what each call of a contract returned, by party, request number and
-        height."""
+        height. After a fork, it is the value on the branch from which the client got its result."""
         self.heights: Final[dict[NodeId, Sequence]] = {}
         """The height of each validator's latest durable block."""
         self._chains: Final[dict[NodeId, dict[Sequence, Block]]] = {}
@@ -48,6 +51,8 @@ class History:
         """The blocks that any validator executed, by the hash of their header."""
         self._tips: Final[dict[NodeId, Digest]] = {}
         """The hash of each validator's latest block."""
+        self._held: Final[dict[tuple[NodeId, Digest], None]] = {}
+        """(validator, hash) of each block that has ever been a validator's latest."""
         self._restarted: Final[set[NodeId]] = set()
         """The validators that have added nothing to their chain since a restart."""
         self._operations: Final[dict[tuple[str, int], bytes]] = {}
@@ -62,6 +67,7 @@ class History:
         """Update the chains and results, without adding ``record`` to the trace."""
         if isinstance(record, Executed | Installed):
             self._tips[record.node] = record.header_hash
+            self._held[record.node, record.header_hash] = None
             self.heights[record.node] = record.sequence
             if not record.replayed:
                 self._restarted.discard(record.node)
@@ -70,6 +76,8 @@ class History:
         elif isinstance(record, FinalRecord):
             self.answers[record.node, record.number] = record
             self.final.append((party_of(record.node), record.number))
+            if record.via:
+                self._take_value_from(record.via, record)
         elif isinstance(record, NodeChanged) and record.state == "up":
             self._chains.pop(record.node, None)
             if self._tips.pop(record.node, None):
@@ -104,6 +112,28 @@ class History:
             block = self._blocks.get(block.header.parent)
         return blocks[::-1]
 
+    def blocks_of(self, nodes: Container[NodeId]) -> Iterable[Block]:
+        """The blocks that any of ``nodes`` has ever had in its chain, in no order. They include
+        those that it skipped by installing a snapshot."""
+        blocks: dict[Digest, Block] = {}
+        for node, tip in self._held:
+            hash_ = tip
+            while node in nodes and hash_ in self._blocks and hash_ not in blocks:
+                blocks[hash_] = self._blocks[hash_]
+                hash_ = blocks[hash_].header.parent
+        return blocks.values()
+
+    def _take_value_from(self, node: NodeId, answer: FinalRecord) -> None:
+        """Give an answered call the value that it has in the chain of its entry node. A reply has
+        no value, and another branch may have the same call at the same height."""
+        outcome, request = outcome_of(answer.result), (party_of(answer.node), answer.number)
+        block = self._chains.get(node, {}).get(outcome.height) if outcome else None
+        if block is None:
+            return
+        for receipt in block.receipts:
+            if (receipt.client, receipt.number) == request and (value := returned_by(receipt)):
+                self.returned[*request, receipt.height] = value
+
     def _on_executed(self, node: NodeId, block: Block) -> None:
         self._chains.setdefault(node, {})[block.header.height] = block
         self._blocks.setdefault(block.header.hash, block)
@@ -113,5 +143,10 @@ class History:
             self.codes.setdefault(name, receipt.code)
             if receipt.data and (payment := dict(receipt.data).get("payment")):
                 self.payments[request.sender, request.number] = payment
-            if receipt.type == "CONTRACT_CALL" and (value := dict(receipt.data).get(RESULT)):
-                self.returned[request.sender, request.number, receipt.height] = value
+            if receipt.type == "CONTRACT_CALL" and (value := returned_by(receipt)):
+                self.returned.setdefault((request.sender, request.number, receipt.height), value)
+
+
+def returned_by(receipt: Receipt) -> str | None:
+    """The JSON of what a call of a contract returned; None for other requests."""
+    return dict(receipt.data).get(RESULT) if receipt.type == "CONTRACT_CALL" else None

@@ -39,6 +39,8 @@ class Network(Cluster):
         self.driver: Final = TaskDriver(self._controls)
         self._only_safety_us: int | None = None
         """The time of the test's last ``check``, if that claimed safety and no progress."""
+        self._expects_deception = False
+        """Whether a ``check`` of the test has confirmed that a client was deceived."""
 
     def party(self, id_: str, *, timeout: Duration | None = None) -> AsyncSimulatedParty:  # type: ignore[override]
         """A party with the interface of ``chainsim.AsyncParty``, and the verbs. A call that stalls
@@ -46,10 +48,11 @@ class Network(Cluster):
         timeout_us = None if timeout is None else duration_us(timeout)
         return AsyncSimulatedParty(self._session(id_), self.driver, timeout_us)
 
-    def check(self, *names: str) -> RunResult:
+    def check(self, *names: str, deceived: bool = False) -> RunResult:
         """As ``Cluster.check``. If the test ends with ``check("safety")``, leaving the block judges
-        only safety too."""
-        result = super().check(*names)
+        only safety too. After ``deceived=True``, it expects a false result too."""
+        result = super().check(*names, deceived=deceived)
+        self._expects_deception |= deceived
         is_only_safety = "safety" in names and not claims_progress(
             names, self._recording.base.expect
         )
@@ -75,7 +78,7 @@ class Network(Cluster):
         if self._is_settled():
             self._wait_for_disks(self.now_us + SETTLING_US)
         self._simulation.measurement.is_played = True
-        self.check(*names)
+        self.check(*names, deceived=self._expects_deception)
 
 
 def make_network(n: int = 4, *, messages: bool = False, **options: Any) -> Network:
