@@ -88,6 +88,7 @@ def test_another_value_at_the_same_height_is_a_deception():
     sides = ["r0", "r1", "r2"], [*twins, "r3"]
     for one, other in (sides, sides[::-1]):
         c.drop(["pre-prepare", "prepare", "commit", "status"], from_=one, to=other)
+    c.run_for("1s")  # the business day opens
     c.delay("100ms", from_=[*c.clients, *sides[0]], to=sides[1])
     result = c.party("dealer-a").call("stamps.stamp", via="r1")
     deception = require_deception(c)
