@@ -12,14 +12,23 @@ from typing import Any, Final
 
 from chainsim.checks.base import Text, Words
 from chainsim.checks.context import CheckContext
-from chainsim.checks.safety.quorums import votes_needed
 from chainsim.support.text.quantities import plural
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Arrived, VariantHandled
 from consensus.events import Receive
 from consensus.messages import Message
-from consensus.types import NodeId, Sequence
+from consensus.types import Committee, NodeId, Sequence
+
+
+def votes_needed(committee: Committee) -> int:
+    """The fewest votes such that any two quorums share an honest validator: more than (n + f) / 2.
+
+    QBFT's checks repeat the replicas' arithmetic on purpose, so that a bug in it shows.
+    """
+    n, bound = len(committee.ids), committee.fault_bound
+    byzantine = 0 if bound.fault_model == "crash" else max(0, n - bound.extra) // bound.step
+    return (n + byzantine) // 2 + 1
 
 
 class RoundProofs:

@@ -55,6 +55,7 @@ class ClientHistory(BlockProperty):
     name = "client-history"
     phrase = "users were told results that the ledger does not hold"
     doubts_ownership = True
+    reads_twins = True
     subscribes = (
         Offered, Submitted, Final, Signed, Refused, VotesLost, FaultChanged, Diverged, Executed
     )  # fmt: skip
@@ -84,7 +85,7 @@ class ClientHistory(BlockProperty):
         """The parties that confirmed a miscalculated result, with one entry per result."""
         self._honest_height: Sequence = 0
         """The highest block that an honest validator has executed."""
-        self._ahead: dict[Sequence, Block] = {}
+        self._ahead: defaultdict[Sequence, list[Block]] = defaultdict(list)
         """The blocks above ``_honest_height``, which only Byzantine validators have executed."""
         self._early: defaultdict[Sequence, list[Final]] = defaultdict(list)
         """By height, the confirmations of results in the blocks of ``_ahead``."""
@@ -95,7 +96,7 @@ class ClientHistory(BlockProperty):
                 record.sequence > self._honest_height and record.node not in self.context.honest
             )
             if is_ahead and record.block is not None:
-                self._ahead[record.sequence] = record.block
+                self._ahead[record.sequence].append(record.block)
             return
         if type(record) is Diverged:
             self._miscalculated.update(miscalculated(record))
@@ -158,12 +159,16 @@ class ClientHistory(BlockProperty):
 
     def _is_early(self, record: Final, outcome: Outcome) -> bool:
         """Whether a result matches a block that only Byzantine validators have executed so far."""
-        block = self._ahead.get(outcome.height)
-        if block is None or not 0 <= outcome.index < len(block.receipts):
+        blocks = self._ahead.get(outcome.height)
+        if blocks is None:
             return False
         party = self.context.clients[record.node]
         confirmed = party, record.number, outcome.code, outcome.detail
-        return _result(block.receipts[outcome.index]) == confirmed
+        return any(
+            0 <= outcome.index < len(block.receipts)
+            and _result(block.receipts[outcome.index]) == confirmed
+            for block in blocks
+        )
 
     def _in_chain(self, place: _Position) -> Receipt | None:
         """The receipt at a position of the run's chain; None if it is absent or confirmed."""

@@ -38,6 +38,7 @@ class Durability(Check):
     name = "durability"
     phrase = "confirmed transactions were lost, or never ran"
     doubts_ownership = True
+    reads_twins = True
     subscribes = (Executed, Installed, Final, FaultChanged, Diverged)
 
     def __init__(self, context: CheckContext) -> None:

@@ -8,6 +8,7 @@ The steps are taking a checkpoint as stable (PBFT rule 10) and, under QBFT, send
 from typing import Final
 
 from chainsim.checks.base import Check, Text, one
+from chainsim.checks.round_proofs import votes_needed
 from chainsim.checks.safety.held_votes import subscribe_to_held_votes
 from chainsim.checks.safety.rules import SafetyRules
 from chainsim.trace.recorder import Recorder
@@ -15,16 +16,6 @@ from chainsim.trace.records import Certified, NodeChanged, Reached, Signed
 from consensus.certificates import signed_by_member
 from consensus.messages import Checkpoint
 from consensus.types import Committee, Digest, NodeId, Sequence, View
-
-
-def votes_needed(committee: Committee) -> int:
-    """The fewest votes such that any two quorums share an honest validator: more than (n + f) / 2.
-
-    QBFT's checks repeat the replicas' arithmetic on purpose, so that a bug in it shows.
-    """
-    n, bound = len(committee.ids), committee.fault_bound
-    byzantine = 0 if bound.fault_model == "crash" else max(0, n - bound.extra) // bound.step
-    return (n + byzantine) // 2 + 1
 
 
 class Quorums(SafetyRules):

@@ -25,7 +25,7 @@ from chainsim.runs.users_code.digest_guard import DigestGuard
 from chainsim.simulation.patching import code_is_unpatched
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import FaultChanged
+from chainsim.trace.records import Executed, FaultChanged
 from consensus.crypto import Ed25519Scheme
 from consensus.declaring.lookup import PROTOCOLS
 from consensus.support.cycles import break_cycles
@@ -120,6 +120,7 @@ class CheckedSetup(Setup):
             further = (*further, SPECIFICATION)
         users_checks = scenario.expect.checks or ()
         self.suite: Final = CheckSuite(self.context, (*usual, *further, *users_checks))
+        self.world.faults.twins.recorder.subscribe(Executed, self.suite.on_twin_executed)
         self.measurement: Final = Measurement(
             scenario,
             self.world,

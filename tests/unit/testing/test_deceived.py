@@ -116,6 +116,16 @@ def test_a_true_result_that_honest_validators_execute_later_is_no_deception(prot
         c.check(deceived=True)
 
 
+def test_a_true_result_of_twins_that_are_ahead_of_the_honest_validator_is_no_deception():
+    c = cluster()
+    split_brain(c)
+    c.delay("200ms", "commit", to="r3")
+    sent = c.submit("b", client="dealer-b")
+    c.run_until(lambda _: sent.done)
+    assert c.heights["r3"] == 0
+    c.check()
+
+
 async def test_an_async_test_fails_at_its_end_unless_it_has_expected_the_deception(network):
     async def play(*, is_expected):
         async with network() as net:
