@@ -126,6 +126,8 @@ def test_the_hook_gets_an_early_message_again():
 
 
 class DropsStatus(Pbft):
+    DECLARATION = Pbft.DECLARATION
+
     def before_handling(self, message):
         return None if message.TYPE == "status" else message
 
