@@ -54,6 +54,7 @@ class Cluster(Environment[SimHost], Protocol):
     intruder: Intruder | None
     council: Council | None
     protocol: Declaration
+    chain: bytes  # the chain's id, which every message carries
     signer_of: Callable[[NodeId], Signer] | None
     last_proposal: Proposal | None
     work_log: WorkLog | None

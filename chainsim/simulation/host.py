@@ -155,6 +155,12 @@ class SimHost(Processor):
         if self.inbox is not None:
             self.inbox.on_boot()
 
+    def begin_to_report_outcomes(self) -> None:
+        """Emit ``MessageHandled`` from now on, for a subscriber that came after the boot."""
+        if self.up and self._outcomes is None:
+            self._watch_outcomes()
+            self.set_handler(self._world.faults.handler(self), ())
+
     def _watch_outcomes(self) -> None:
         assert self.inbox is None, "a run that follows its messages in order has no look-ahead"
         self._outcomes = OutcomeWatch(self.id, self._world.recorder)

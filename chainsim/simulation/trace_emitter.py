@@ -16,7 +16,7 @@ from chainsim.simulation.user import Answer
 from chainsim.trace.records import Certified, Proposed, Record, Routed
 from consensus.declaration import LEADER_ELECTED, Declaration
 from consensus.effects import Effect, Milestone, Report, TimerKey
-from consensus.messages import Message, Request
+from consensus.messages import Message, Reply, Request
 from nodes.effects import BlockExecuted, EntryChosen, StateInstalled
 from scenarios.faults.base import SENT
 
@@ -39,6 +39,9 @@ class TraceEmitter:
         self._record = record
         self._proposal = protocol.proposal
         self._messages = SignedMessages(protocol)
+        self.kept_messages: list[Message] | None = None
+        """The messages that nodes have signed and sent, except replies, for the fault
+        ``send-message``. None if they aren't kept."""
         self.effects: dict[type[Effect], Callable[[int, SimHost, Any], None]] = {
             Milestone: self._record_milestone,
             BlockExecuted: self._record_block,
@@ -49,6 +52,12 @@ class TraceEmitter:
             **dict.fromkeys(PROVEN, self.emit),
         }
         """The handler for each type of effect, called with (time, host, effect)."""
+
+    def keep_messages(self) -> list[Message]:
+        """Fill ``kept_messages`` from now on, and return that list."""
+        if self.kept_messages is None:
+            self.kept_messages = []
+        return self.kept_messages
 
     def signed(self, now_us: int, host: SimHost, message: Message) -> None:
         """Tell the faults of an outgoing message, and record it."""
@@ -65,6 +74,8 @@ class TraceEmitter:
         ):
             return  # relayed
         self._recorder.record(self._messages.record(now_us, host.id, message))
+        if self.kept_messages is not None and kind is not Reply:
+            self.kept_messages += (message,)
         if kind is self._proposal:
             self._world.last_proposal = message  # type: ignore[assignment]
             if self._world.faults.is_hostile(host):
@@ -73,6 +84,14 @@ class TraceEmitter:
             shown = self._messages.shown(now_us, host.id, message)
             if shown is not None:
                 self._recorder.detail(shown)
+
+    def record_crafted(self, now_us: int, message: Message) -> None:
+        """Record a message that the fault ``send-message`` has signed with its sender's key."""
+        self._recorder.record(self._messages.record(now_us, message.sender, message))
+        if isinstance(message, self._proposal):
+            self._recorder.detail(Proposed(now_us, message.sender, message))
+        elif (shown := self._messages.shown(now_us, message.sender, message)) is not None:
+            self._recorder.detail(shown)
 
     def emit(self, now_us: int, host: SimHost, what: Effect | TimerKey) -> None:
         """Record an effect or a timer expiry that a crash can no longer undo."""

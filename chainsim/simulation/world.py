@@ -96,6 +96,8 @@ class World:
         self.fault_bound: FaultBound = protocol.fault_bound if protocol else FaultBound()
         self.first_committee: Committee | None = None
         """The committee of the genesis, used to name the leader while no validator runs."""
+        self.chain = b""
+        """The hash of the genesis, which every message carries."""
         self.plain = False
         """Whether to disable all fast paths. Tests use it to check that they change no result."""
         self.hosts: list[SimHost] = [cast("SimHost", None)]

@@ -70,7 +70,7 @@ _GROUPS: Final = {
     "faults": ("crash", "restart", "isolate", "partition", "byzantine", "twin", "fault", "heal"),
     "leaders": ("change_view",),
     "timers": ("timers", "fire"),
-    "messages": ("drop", "delay", "hold", "mangle"),
+    "messages": ("drop", "delay", "hold", "mangle", "send", "craft"),
     "time": ("run", "run_for", "run_until", "settle"),
     "checks": ("always", "check", "reproduces", "result"),
     "state": dir(Readings),

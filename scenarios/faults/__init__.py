@@ -32,6 +32,7 @@ from scenarios.faults import (
     network,
     outsider,
     process,
+    send_message,
     stage,
 )
 from scenarios.faults.base import Fault, NodeFault, When, index_by_kind
@@ -48,6 +49,7 @@ FAULTS: Final = index_by_kind(
     client.FAMILY,
     outsider.FAMILY,
     byzantine.FAMILY,
+    send_message.FAMILY,
 )
 """The fault class for each ``kind`` in ``[[faults]]``."""
 

@@ -330,6 +330,15 @@ class Intrude(Primitive, frozen=True, kw_only=True):
         return "real nodes refuse a stranger's connection before it can send a message"
 
 
+class Hand(OnNodes, frozen=True, kw_only=True):
+    """Hands ``nodes`` the message whose recipe is ``message``, past the network."""
+
+    message: str
+
+    def simulated_only(self) -> str:
+        return "real nodes take messages only from their peers' connections"
+
+
 class Hostile(OnNodes, frozen=True, kw_only=True, omit_defaults=True):
     """Wraps the validators among ``nodes`` in a behaviour of ``nodes.byzantine``.
 

@@ -13,7 +13,7 @@ EXAMPLES = "\n\n".join(block.text for block in blocks(GUIDE) if " test_kit.py\n"
 def test_the_tests_of_the_guide_pass_without_a_warning(pytester):
     pytester.makepyfile(test_kit=EXAMPLES)
     result = pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin")
-    result.assert_outcomes(passed=14, warnings=0)
+    result.assert_outcomes(passed=15, warnings=0)
 
 
 def test_the_example_of_a_small_quorum_fails_with_the_right_quorum(pytester):

@@ -44,7 +44,7 @@ ABSENT |= dict.fromkeys(("flapping", "cut-off", "split", "few-links"), "u")
 NOT_IMPAIRING = {
     "crash", "pause", "isolate", "partition", "late-start", "power-loss", "restart", "change-view",
     "diverge", "bit-rot", "revoke-licence", "add-validator", "remove-validator", "rotate-key",
-    "fire-timer",
+    "fire-timer", "send-message",
 }  # fmt: skip
 BAND_STYLES = ("fail.word", "fail.fill", "fail.pill", "solid")
 MAX_EVENTS = 60_000

@@ -84,6 +84,9 @@ class Quorums(SafetyRules):
         honest = self._context.honest
         if record.node not in honest or record.sequence <= self._forgotten:
             return
+        committee = self._epochs.at(record.sequence)
+        if len(set(committee.ids) - honest) > committee.f:
+            return  # so many Byzantine validators can vouch for a state by themselves
         voters = self._voters.get((record.sequence, Checkpoint.TYPE, 0, record.digest), ())
         if honest.isdisjoint(voters):
             what = "stopped voting to fetch a state that no honest validator signed"

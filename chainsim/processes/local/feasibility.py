@@ -2,8 +2,9 @@
 
 Some faults need the simulator's control over disks, message order or a node's internals. They are
 ``lost-fsync``, ``stage``, ``priorities``, ``change-view``, ``fire-timer``, ``diverge``,
-``outsider``, and ``mangle`` with ``nth``, ``picks``, ``hold`` or ``hold_until``. Making the current
-``primary`` Byzantine during the run needs a simulation too. ``chainsim show`` lists such faults.
+``outsider``, ``send-message``, and ``mangle`` with ``nth``, ``picks``, ``hold`` or
+``hold_until``. Making the current ``primary`` Byzantine during the run needs a simulation too.
+``chainsim show`` lists such faults.
 
 Real processes, including deployed ones, also can't route clients through entry nodes (``via``), or
 restart a node at a standby site.

@@ -37,6 +37,7 @@ from scenarios.faults import Fault
 from scenarios.faults.byzantine import ALTER, ByzantineFault
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import LASTING
+from scenarios.faults.send_message import SendMessage
 from scenarios.loading.cross_field_rules.fault_budget import clocks_apart
 from scenarios.market.genesis import has_assets
 from scenarios.plan.attackers import hostile_parties
@@ -165,6 +166,8 @@ class CheckedSetup(Setup):
         clients = active_parties(replace(self.scenario, faults=(fault,)), ())
         if fault.kind in LASTING or not all(map(self.starts_with_client, clients)):
             return False
+        if isinstance(fault, SendMessage):  # it may refer to any earlier message
+            return self._follows_turns and self.world.emitter.kept_messages is not None
         if not (isinstance(fault, ByzantineFault) and self._follows_turns and fault.when is None):
             return not (fault.makes_hostile() or isinstance(fault, ClientFault))
         # Colluding validators refuse to sign the removal of one of their own. That changes the

@@ -30,7 +30,7 @@ from consensus.declaring.lookup import declaration_of
 from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import CommitteeChange, ProactiveRecovery
-from scenarios.faults.primitives import Gate, Hold
+from scenarios.faults.primitives import Gate, Hand, Hold
 from scenarios.loading.cross_field_rules.fault_budget import clocks_apart, total_clock_error_us
 from scenarios.plan.clients import active_parties
 from scenarios.schema import Scenario
@@ -59,8 +59,8 @@ def _matters_from_the_start(fault: Fault) -> bool:
         return True  # the checks of such a run collect other evidence from its start
     if isinstance(fault, CommitteeChange | ProactiveRecovery):
         return True  # these add transactions and keys to the plan
-    # Faults that hold messages back, or that wait for an event, watch the run from time 0.
-    follows_messages = any(isinstance(action, Gate | Hold) for action in fault.primitives())
+    # Faults that hold or copy messages, or that wait for an event, watch the run from time 0.
+    follows_messages = any(isinstance(action, Gate | Hold | Hand) for action in fault.primitives())
     return follows_messages or fault.when is not None
 
 

@@ -25,6 +25,7 @@ from chainsim.simulation.faults.orders import Orders
 from chainsim.simulation.faults.outsiders import Outsiders
 from chainsim.simulation.faults.processes import ENDS_PROCESSES, ProcessFaults
 from chainsim.simulation.faults.selectors import Selection
+from chainsim.simulation.faults.sending.courier import Courier
 from chainsim.simulation.faults.stages import CUES, ActiveStage, Cues
 from chainsim.simulation.faults.standby import Standbys
 from chainsim.simulation.faults.triggers import Triggers
@@ -46,6 +47,7 @@ from scenarios.faults.base import SENT, STAGE_ENDED, is_picked_in_run
 from scenarios.faults.byzantine import has_twins
 from scenarios.faults.network import Mangle
 from scenarios.faults.primitives import EVERYBODY, Gate, Hold, Intrude, Miscalculate, Slow, SlowDisk
+from scenarios.faults.send_message import SendMessage
 from scenarios.loading.cross_field_rules.fault_budget import is_planned_clock_fault
 
 _BEGIN_BIT: Final = 1 << 34
@@ -81,6 +83,7 @@ class FaultScheduler:
         self.miscalculations: Final = Miscalculations(world)
         self.twins: Final = Twins(world, self.active)
         self._outsiders: Final = Outsiders(world, self._announce)
+        self._courier: Courier | None = None
         self._triggers: Final = Triggers(world)
         self._duplicates: dict[bytes, int] = {}
         """Hash of a fault's actions -> the number of faults with it, so that equal ones get
@@ -119,9 +122,16 @@ class FaultScheduler:
         """Whether the run has any fault."""
         return bool(self._planned)
 
+    def courier(self) -> Courier:
+        """The deliverer of crafted messages. The first call makes the run keep its messages."""
+        self._courier = self._courier or Courier(self._world)
+        return self._courier
+
     def add(self, fault: Fault) -> None:
         """Schedules one more fault. Raises ``SimulationError`` for an unknown node."""
         planned = self._plan(fault)
+        if type(fault) is SendMessage:
+            self.courier()
         begins_us = fault.begins_us()
         if begins_us is not None:
             self._schedule_begin(planned, begins_us)
@@ -325,7 +335,7 @@ class FaultScheduler:
     def discard(self) -> None:
         for planned in self._planned:
             planned.latest = None
-        self._stage = self.watcher = None
+        self._stage = self.watcher = self._courier = None
         self.twins.discard()
         break_cycles(self.miscalculations, self.processes, self.standbys, self._outsiders, self)
 
@@ -392,6 +402,8 @@ class FaultScheduler:
             self.miscalculations.begin(nodes, window.touched)
         if any(window.of(Intrude)):
             self._outsiders.schedule(now_us, window)
+        if type(fault) is SendMessage:
+            self.courier().send(now_us, window)
         self.standbys.review(now_us)
 
     def end(self, index: int, ended: Fault) -> bool:

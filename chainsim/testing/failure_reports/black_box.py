@@ -64,8 +64,9 @@ class _Operation(NamedTuple):
     until_us: int
     steps: list[tuple[Any, ...]]
     """Newly submitted transactions (``Step``) as tuples, which pickle ten times faster."""
-    faults: tuple[Fault, ...] | None
-    """All faults so far; None if they have not changed since the previous entry."""
+    faults: tuple[Fault, ...]
+    """The faults from the index ``first_fault`` on; the earlier ones have not changed."""
+    first_fault: int
     verbs: Sequence[tuple[Any, ...]] = ()
     """Newly sent verbs (actions such as ``pay``), also as tuples."""
 
@@ -113,10 +114,10 @@ class BlackBox:
             self._write((self.test, base.seed, self._pickle_scenario(base), code))
         # A fault that filters messages with Python code is saved as a list of those it matched.
         faults = recording.faults_with_picks()
-        changed = faults if faults != self._faults else None
+        first = len(self._faults) if faults[: len(self._faults)] == self._faults else 0
         steps = [astuple(step) for step in recording.steps[self._steps :]]
         verbs = [astuple(verb) for verb in recording.verbs[self._verbs :]]
-        self._write((until_us, steps, changed, verbs))
+        self._write((until_us, steps, faults[first:], first, verbs))
         self._verbs = len(recording.verbs)
         self._steps, self._faults = len(recording.steps), faults
 
@@ -246,6 +247,5 @@ def _rebuild_scenario(header: _Header, operations: list[_Operation]) -> Scenario
             recording.steps.append(Step(**dict(zip(Step.__struct_fields__, values, strict=True))))
         for values in operation.verbs:
             recording.verbs.append(Verb(**dict(zip(Verb.__struct_fields__, values, strict=True))))
-        if operation.faults is not None:
-            recording.faults[:] = operation.faults
+        recording.faults[operation.first_fault :] = operation.faults
     return recording.up_to(operations[-1].until_us)

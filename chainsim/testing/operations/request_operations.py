@@ -15,7 +15,7 @@ from chainsim.testing.arguments.durations import Duration, duration_us
 from chainsim.testing.arguments.faults import flatten_arguments
 from chainsim.testing.arguments.transactions import Order
 from chainsim.testing.errors import WrongUse, as_wrong_use
-from chainsim.testing.operations.timer_operations import TimerOperations
+from chainsim.testing.operations.send_operations import SendOperations
 from chainsim.testing.parties.party import SimulatedParty
 from chainsim.testing.parties.pending import Pending, PendingTransaction, SeveralPending
 from chainsim.testing.parties.session import Controls, PartySession
@@ -25,7 +25,7 @@ from scenarios.verbs.spec import Verb
 from scenarios.verbs.table import VERBS
 
 
-class RequestOperations(TimerOperations):
+class RequestOperations(SendOperations):
     """Sends the transactions and verbs of parties."""
 
     # ``Cluster`` sets these attributes.

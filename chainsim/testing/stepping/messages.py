@@ -62,7 +62,7 @@ def message_row(at_us: int, from_: str, to: str, message: Message, fate: str) ->
     return MessageRow(at_us, from_, to, message.fault_type, *message.slot(), fate, message)
 
 
-def _after_handling(row: MessageRow, handled: MessageHandled) -> MessageRow:
+def after_handling(row: MessageRow, handled: MessageHandled) -> MessageRow:
     """The row of a message after its receiver has handled it, perhaps not for the first time."""
     reason = handled.reason
     # A link may deliver a message twice. The row then tells of the copy that got furthest.
@@ -132,7 +132,7 @@ class MessageTable:
             # An outsider's forgery has no flight, and no row.
             position = self._positions.get(handled.flight) if handled.flight else None
             if position is not None:
-                self._rows[position] = _after_handling(self._rows[position], handled)
+                self._rows[position] = after_handling(self._rows[position], handled)
         self._handled_read = len(self.handled)
         self._rows.is_changed = False
         return self._rows

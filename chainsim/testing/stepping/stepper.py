@@ -32,6 +32,7 @@ class Stepper:
     def __init__(self, recording: Recording, *, messages: bool, memoise: bool) -> None:
         self.recording: Final = recording
         self._messages: Final = messages
+        self._follows_outcomes = messages
         self._memoise: Final = memoise
         self.now_us = -1
         """The current virtual time; -1 before the first event."""
@@ -88,6 +89,18 @@ class Stepper:
             "the replay diverged: the test changed a replica, or the protocol is nondeterministic"
         )
 
+    def follow_outcomes(self) -> None:
+        """Collect in ``history.messages.handled`` what the nodes do with messages from now on."""
+        self._follows_outcomes = True
+        world = self.simulation.world
+        if world.recorder.has_subscribers(MessageHandled):
+            return
+        for source in (world.recorder, world.faults.twins.recorder):
+            source.subscribe(MessageHandled, self.history.messages.handled.append)
+        if self.now_us >= 0:
+            for host in world.hosts[1:]:
+                host.begin_to_report_outcomes()
+
     def last_ticket(self, party: str) -> Ticket:
         """The ticket (client, serial number) of the transaction just sent for ``party``."""
         simulation = self.simulation
@@ -131,11 +144,11 @@ class Stepper:
         further = (SPECIFICATION,) if has_specification(scenario) else ()
         self.simulation = build(scenario, recorder, memoise=self._memoise, further=further)
         self.simulation.repeat_calls_at_end()
+        self.simulation.world.emitter.keep_messages()  # ``Cluster.send`` may come at any time
         for kind in MILESTONES:
             self.simulation.world.faults.twins.recorder.subscribe(kind, self._on_twins_record)
-        if self._messages:
-            for source in (recorder, self.simulation.world.faults.twins.recorder):
-                source.subscribe(MessageHandled, self.history.messages.handled.append)
+        if self._follows_outcomes:
+            self.follow_outcomes()
         self.simulation.measurement.forks.logs.expect_faults()
         self.simulation.world.faults.choosers = self.choosers
         self.recording.attach(self.simulation)

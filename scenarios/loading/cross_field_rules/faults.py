@@ -18,11 +18,12 @@ from nodes.ledger.transactions import ValidatorUpdate
 from scenarios.derived_facts import full_observers, light_observers, protocol_declaration, seats
 from scenarios.errors import ScenarioError, did_you_mean, quoted, typo_hint, unknown
 from scenarios.faults import Fault, When
-from scenarios.faults.base import EVENTS
-from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.base import EVENTS, several
+from scenarios.faults.byzantine import ByzantineFault, named_twins
 from scenarios.faults.membership import MembershipFault, ProactiveRecovery, RotateKey
 from scenarios.faults.outsider import FORMER_KEYS, Outsider
 from scenarios.faults.process import Diverge
+from scenarios.faults.send_message import SendMessage
 from scenarios.loading.cross_field_rules.fault_budget import budget_problems, selected_count
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged_genesis
@@ -43,6 +44,7 @@ def fault_problems(scenario: Scenario, *, has_genesis: bool = True) -> Iterator[
     yield from _byzantine_target_problems(scenario)
     yield from _divergence_problems(scenario)
     yield from _outsider_problems(scenario)
+    yield from _send_problems(scenario)
     yield from _client_name_problems(scenario)
     # Planned actions (*verbs*) that change the validator set can be followed only with a genesis.
     if has_genesis or not has_seat_verbs(scenario):
@@ -146,6 +148,18 @@ def _outsider_problems(scenario: Scenario) -> Iterator[ScenarioError]:
         if is_fully_converted(fault) and fault.impersonates is not None:
             names = ["primary", FORMER_KEYS, *(node.id for node in all_ledger_nodes(scenario))]
             yield from unknown(f"{path}.impersonates", "validator", fault.impersonates, names)
+
+
+def _send_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report ``send-message`` faults whose receivers or signers keep no ledger."""
+    for path, fault in entries("faults", scenario.faults, SendMessage):
+        if is_fully_converted(fault):
+            ids = [node.id for node in all_ledger_nodes(scenario)]
+            receivers = ["primary", *ids, *named_twins(scenario.faults)]
+            for name in several(fault.to):
+                yield from unknown(f"{path}.to", "validator", name, receivers)
+            for name in fault.signers:
+                yield from unknown(f"{path}.signers", "validator", name, ids)
 
 
 def _client_name_problems(scenario: Scenario) -> Iterator[ScenarioError]:

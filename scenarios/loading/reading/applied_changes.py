@@ -46,7 +46,8 @@ def example(kind: str, wording: Wording) -> str:
     """The options that try a kind of fault in the sandbox."""
     from scenarios.loading.reading.fault_line import EXAMPLES
 
-    option = f'{wording.fault} "{kind} {EXAMPLES[kind]}"'
+    fields = EXAMPLES[kind].replace('"', '\\"')
+    option = f'{wording.fault} "{kind} {fields}"'
     needs_spare = kind in ("remove-validator", "proactive-recovery")
     return f"{option} {wording.validators} 5" if needs_spare else option
 

@@ -52,6 +52,7 @@ EXAMPLES: Final = {
     "proactive-recovery": "at=5s every=10s until=30s",
     "byzantine": "node=primary behaviour=equivocate",
     "outsider": "impersonates=primary for=10s",
+    "send-message": """to=ministry message='{"type":"state-proof","sender":"x","states":[]}'""",
 }
 """Fields with which each kind of fault is valid in the scenario ``sandbox``."""
 

@@ -6,6 +6,8 @@ DISTURBANCES = {
     "restart": 'node = "primary"\ndowntime = "300ms"',
     "change-view": 'node = "all"',
     "fire-timer": 'node = "all"\ntimer = "status"',
+    "send-message": 'to = "v1"\n'
+    'message = \'{"copy": "commit of v0, epoch 0, view 0, sequence 1"}\'',
     "pause": 'node = "primary"',
     "slow": 'node = "primary"\nfactor = 2000.0',
     "late-start": 'node = "v3"',

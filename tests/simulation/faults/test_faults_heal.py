@@ -18,6 +18,7 @@ pytestmark = pytest.mark.slow
 TIMES = {
     "change-view": 'at = "1s"',
     "fire-timer": 'at = "1s"',
+    "send-message": 'at = "1s"',
     "late-start": 'at = "2s"',
     "restart": 'at = "1s"',
     "stage": 'for = "2500ms"',

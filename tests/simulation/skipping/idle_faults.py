@@ -43,6 +43,7 @@ FIELDS = DISTURBANCES | {
     "late-start": 'node = "v3", at = "500s"',
     "change-view": 'node = "all", at = "5s"',
     "fire-timer": 'node = "all", timer = "status", at = "5s"',
+    "send-message": DISTURBANCES["send-message"] + ', at = "5s"',
     "diverge": 'node = "v3", at = "5s"',
     "stage": 'isolated = ["v3"], cue = "election", for = "495s"',
     "add-validator": 'node = "joiner", at = "5s"',

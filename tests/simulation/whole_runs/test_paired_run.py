@@ -46,7 +46,7 @@ faults = [{ kind = "crash", node = "v0", at = "1s", for = "500ms" }]
 workload = [{ kind = "transfers", arrivals = "even", rate = "4/s", start = "0s", stop = "2s" }]
 """
 SEPARATE = {
-    *("crash/amnesia", "lost-fsync", "byzantine", "byzantine/twins"),
+    *("crash/amnesia", "lost-fsync", "byzantine", "byzantine/twins", "send-message"),
     *("double-spend", "flood", "malformed", "replay", "wrong-signature", "partial-send"),
     *("skew", "skew/back", "drift", "jump", "jump/back"),
     *("late-start", "stage"),
@@ -93,6 +93,7 @@ def steady_with(name):
     timing = {
         "change-view": 'at = "1s"',
         "fire-timer": 'at = "1s"',
+        "send-message": 'at = "1s"',
         "late-start": 'at = "1s"',
         "restart": 'at = "1s"',
         "stage": 'for = "500ms"',

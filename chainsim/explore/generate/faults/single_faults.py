@@ -142,6 +142,7 @@ DRAWERS: Final[dict[str, Callable[[Draw], dict[str, Any]]]] = {
 
 NO_DRAWER: Final = {
     BYZANTINE: "the module byzantine draws it, within the fault budget",
+    "send-message": "it needs a message that a test has made; Byzantine behaviours forge their own",
     "fire-timer": "it needs a timer that is running; change-view and clock faults time out early",
     "priorities": "only the strategy pct draws it",
     "stage": "the module schedules draws whole sequences of them",

@@ -46,6 +46,7 @@ EVENTS: Final = (
     "restart",
     "change-view",
     "fire-timer",
+    "send-message",
     "diverge",
     "bit-rot",
     "revoke-licence",
