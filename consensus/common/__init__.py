@@ -4,6 +4,7 @@ A protocol assigns batches to sequence numbers and proves each decision with a c
 package provides the rest of a replica. Rule numbers are those of ``consensus/pbft/README.md``.
 
 - ``replica``: event dispatch
+- ``reception``: the hook that sees each message, and the reports of messages' outcomes
 - ``core``: shared state, effects, keys, and the hooks that a protocol implements
 - ``states``: the flags of a replica, their transitions, and what each allows
 - ``ballot``: vote counting (rules 2 and 32)

@@ -14,6 +14,7 @@ from chainsim.simulation.patching import swapped
 from chainsim.testing import WrongUse, cluster
 from consensus.common.ballot import Ballot
 from consensus.common.membership import Membership
+from consensus.outcomes import Reason
 from nodes.touched import ATTACKS
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text
@@ -85,7 +86,7 @@ def test_mutant_without_the_check_of_membership_is_caught_only_with_an_outsider(
         if vote.sender in core.committee.ids:
             return take(ballot, vote, core)
         ballot.votes[core.committee.n] = vote
-        return True
+        return Reason.ACCEPTED
 
     no_quorum = 'kind = "crash", nodes = ["v2", "v3"], at = "1s"'
     attacked = replace(scenario(protocol, BARE, no_quorum), duration=3_000_000)
