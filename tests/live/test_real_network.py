@@ -215,6 +215,17 @@ def test_a_real_run_applies_every_fault_family_and_passes_all_checks(begin, tmp_
     assert left(tmp_path / "tmp") == []
 
 
+def test_the_twin_of_a_real_leader_decides_blocks_with_its_group(begin, tmp_path) -> None:
+    # The first copy reaches no quorum, so blocks without a view change are the second copy's.
+    twins = 'kind = "byzantine"\nnode = "v0"\nbehaviour = "twins"\ngroups = [["v1"], ["v2", "v3"]]'
+    (tmp_path / "twins.toml").write_text(f"{SCENARIO}[[faults]]\n{twins}\n")
+    output, _ = begin("run", "./twins.toml", "--real", "--json").communicate(timeout=DEADLINE_S)
+    summary = json.loads(output)
+    assert [row for row in summary["checks"] + summary["expectations"] if not row["ok"]] == []
+    assert summary["faults"][0]["touched"]
+    assert summary["views"]["v2"] == 0
+
+
 def test_the_dashboard_kills_a_real_process(begin, tmp_path) -> None:
     command = ("-m", "chainsim", "run", "./endless.toml", "--real", "--live")
     with Person(tmp_path, *command, TMPDIR=str(tmp_path / "tmp")) as person:

@@ -9,7 +9,7 @@ import inspect
 import re
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Final
+from typing import Any, Final
 
 from chainsim.runs.build import Simulation
 from chainsim.simulation.host_base import RUN_REPLICAS
@@ -66,7 +66,7 @@ def _refuse_typo(protocol: str, what: str, name: str) -> None:
         raise WrongUse(f'{protocol} has no {what} "{name}"{hint}')
 
 
-def _names_in_source(factory: object) -> Iterator[str]:
+def _names_in_source(factory: Any) -> Iterator[str]:
     """Yield the one-word strings in a protocol's classes, and the classes and string constants of
     their modules. The rest of a module is left out, since it may have the test with the typo."""
     for owner in getattr(factory, "__mro__", (factory,)):

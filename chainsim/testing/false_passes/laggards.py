@@ -11,14 +11,14 @@ from chainsim.checks.liveness.withheld import Laggard, is_denied
 from chainsim.runs.build import Simulation
 from chainsim.simulation import status
 from chainsim.simulation.faults.impairments import withheld_messages, withholds_always
-from chainsim.testing.false_passes.lagging_twins import lagging_twins
+from chainsim.testing.false_passes.lagging_twins import is_any_twin_behind
 from consensus.types import NodeId
 
 
 def is_settled(simulation: Simulation) -> bool:
     """Whether the network has no work left that its faults allow."""
     world = simulation.world
-    if world.network.twins and any(lagging_twins(simulation)):
+    if world.network.twins and is_any_twin_behind(simulation):
         return False
     if world.settled():
         return True

@@ -5,8 +5,6 @@ checks expect nothing of them. But each runs honest code, and a test that has na
 chains after ``settle()`` as it reads any other.
 """
 
-from collections.abc import Iterator
-
 from chainsim.runs.build import Simulation
 from chainsim.simulation import status
 from chainsim.simulation.faults.impairments import blocks_all_messages, withholds_always
@@ -16,15 +14,16 @@ from chainsim.simulation.world import World
 from nodes.validator import Validator
 
 
-def lagging_twins(simulation: Simulation) -> Iterator[str]:
-    """Yield the copies that lack a block, and that no fault keeps from getting it."""
+def is_any_twin_behind(simulation: Simulation) -> bool:
+    """Whether a named twin or its validator lacks a block that no fault keeps from it."""
     world = simulation.world
     for twin in world.faults.twins.named():
         if twin.window is None:
             continue
         for copy in (world.network.hosts[twin.signs_as], twin):
             if _follows_chain(world, copy) and _awaits_block(simulation, copy):
-                yield copy.id
+                return True
+    return False
 
 
 def _follows_chain(world: World, copy: SimHost) -> bool:
