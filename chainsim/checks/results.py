@@ -5,12 +5,13 @@ that. After a fork, one *branch* counts as the run's chain, and the blocks of ot
 The *trace* is the stream of all the run's events, such as a node's execution of a block.
 """
 
-from collections.abc import Callable, Container, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
 import msgspec
 
 from chainsim.checks.base import Check
+from chainsim.checks.context import CheckContext
 from chainsim.trace.branch import FollowedBranch
 from chainsim.trace.records import Diverged, Executed, Installed, Record
 from consensus.messages import Request
@@ -112,8 +113,11 @@ class BlockProperty(Check):
 class Chain:
     """Passes each block to the checks when an honest validator first executes it."""
 
-    def __init__(self, honest: Container[NodeId], checks: Iterable[Check]) -> None:
-        self._honest: Final = honest
+    def __init__(self, context: CheckContext, checks: Iterable[Check]) -> None:
+        self._context: Final = context
+        self._honest: Final = context.honest
+        self._only_byzantine: Final[dict[Digest, Executed]] = {}
+        """The blocks that no honest validator has executed so far, by hash."""
         self.branch: Final = FollowedBranch()
         self.followers: Iterable[Callable[[Executed, Block], None]] = []
         """Callbacks that get each block of the run's chain once, and no rivals."""
@@ -125,9 +129,15 @@ class Chain:
             check.branch = self.branch
 
     def on_executed(self, record: Executed) -> None:
-        if record.node not in self._honest or record.block is None:
+        if record.block is None:
+            return
+        if record.node not in self._honest:
+            if record.sequence not in self.branch.hashes:
+                self._only_byzantine[record.header_hash] = record
             return
         hash_ = self._tips[record.node] = record.header_hash
+        if hash_ in self._only_byzantine:
+            del self._only_byzantine[hash_]
         if self.branch.rivals.get(hash_) is not None:
             return  # another validator has executed this rival before
         extends_chain = self.branch.take(record)
@@ -141,7 +151,23 @@ class Chain:
         """Note a block that a node reached by installing a snapshot, without executing it."""
         if record.node in self._honest:
             self._tips[record.node] = record.header_hash
+            if record.header_hash in self._only_byzantine:
+                self._follow_byzantine(record.header_hash)
             self.branch.take(record)
+
+    def _follow_byzantine(self, tip: Digest) -> None:
+        """Follow the blocks behind a snapshot that only Byzantine validators have executed. More
+        than f of them can decide blocks alone, and the audit would then miss those postings."""
+        committee = self._context.committee
+        if len(set(committee.ids) - self._honest) <= committee.f:
+            return  # an honest validator has executed them, and its records are still to come
+        skipped: list[tuple[Executed, Block]] = []
+        while (record := self._only_byzantine.pop(tip, None)) and record.block is not None:
+            skipped.append((record, record.block))
+            tip = record.block.header.parent
+        for record, block in reversed(skipped):
+            if self.branch.take(record):
+                self.follow(record, block)
 
     def follow(self, record: Executed, block: Block) -> None:
         for follower in self.followers:

@@ -172,6 +172,20 @@ def test_a_false_checkpoint_of_a_quorum_is_not_held_against_its_receiver(protoco
     assert_sound(c)
 
 
+def test_money_adds_up_at_a_receiver_that_fetches_the_state_of_faulty_senders():
+    c = cluster()
+    for sender in ("r0", "r2", "r3"):
+        c.send("checkpoint", from_=sender, to="r1", height=4, digest=OTHER)
+    with c.isolate("r1"):
+        for label in "abcdefghijkl":
+            c.submit(label)
+            c.run_until("final")
+    c.run_until("state-transferred", node="r1")
+    c.submit("m")
+    c.settle()
+    c.check()
+
+
 # QBFT's round changes
 
 
