@@ -11,6 +11,7 @@ from chainsim.runs.build import build
 from chainsim.testing import Cluster
 from consensus.common.ballot import Ballot
 from consensus.messages import ViewChange
+from consensus.outcomes import Reason
 from consensus.pbft import view_change
 from scenarios.loader import load
 from tests.cases import sized
@@ -92,9 +93,9 @@ def test_counting_duplicate_votes_violates_chain_integrity(
     cluster: Make, monkeypatch: pytest.MonkeyPatch
 ) -> None:
 
-    def take(ballot: Ballot[Any], vote: Any, core: Any) -> bool:
+    def take(ballot: Ballot[Any], vote: Any, core: Any) -> Reason:
         ballot.votes[100 + len(ballot.votes)] = vote
-        return True
+        return Reason.ACCEPTED
 
     monkeypatch.setattr(Ballot, "take", take)
     assert "chain-integrity" in split(cluster(n=4, settings=["network.duplicate=0.6"]))
