@@ -206,7 +206,9 @@ class Lives:
                 yield Event(fault.from_us, "fault", f"a fault began ({fault.label})")
                 if fault.until_us is not None and fault.from_us < fault.until_us <= end_us:
                     yield Event(fault.until_us, "fault-ended", f"a fault ended ({fault.label})")
-        for period in summary.service.measured.periods:
+        # The list of outages in ``service.combined`` may date a stop by another simulation, in
+        # which a request was always waiting. A request of this run met the stop at its own time.
+        for period in summary.service.periods:
             if period.state != "serving" and period.from_us < end_us and period.until_us > start_us:
                 state = "no service" if period.state in OUTAGE_STATES else "service"
                 text = f"{state} for {seconds(period.length_us)} ({period})"

@@ -192,6 +192,24 @@ def test_requests_that_reached_no_block_can_be_opened():
     assert "reached no block" in repr(chain)
 
 
+@pytest.mark.slow
+def test_a_life_has_the_outage_that_its_request_met_long_after_the_leader_crashed():
+    scenario = {
+        "duration": "30s",
+        "parties": ["ann"],
+        "network": {"latency": "20ms"},
+        "faults": [{"kind": "crash", "node": "v0", "at": "2s"}],
+        "steps": [{"at": "20s", "issue": "5 USD", "to": "ann"}],
+    }
+    run = chainsim.run(scenario, settings=FAST)
+    # The run's list of outages has the stop at the time of the crash.
+    assert [outage.from_us // 1_000_000 for outage in run.summary.service.measured.outages()] == [2]
+    chain = run.chain
+    [slowest] = chain.transactions([chain.find("slowest").transactions[0].id])
+    outages = [event.at_us // 1_000_000 for event in slowest.life if event.kind == "outage"]
+    assert outages == [20]
+
+
 @pytest.mark.parametrize("width", [20, 80])
 def test_any_text_fits_the_width_and_stays_text(width):
     text = "<b>\x1b[2J\n" + "銀行" * 30
