@@ -150,7 +150,8 @@ def compare(
     names such as "with crash" to the folders.
     """
     summaries = [read_summary(folder) for folder in folders]
-    documents = align_documents([without_origins(_scenario(folder)) for folder in folders])
+    scenarios = map(_scenario, folders, summaries)
+    documents = align_documents([without_origins(scenario) for scenario in scenarios])
     # For each run's scenario: its fields as raw texts (``stated``), and as texts for people.
     stated = [dict(_flatten(document)) for document in documents]
     wordings = list(map(Settings, documents, (run.clock for run in summaries)))
@@ -373,12 +374,16 @@ READABLE: Final[dict[str, Callable[[RunSummary], dict[str, str]]]] = {
 """Extracts the same values for people, in the sections that have raw amounts."""
 
 
-def _scenario(folder: Path) -> dict[str, Any]:
+def _scenario(folder: Path, summary: RunSummary) -> dict[str, Any]:
     """The document of the resolved scenario; empty if it can't be read."""
     try:
-        return tomllib.loads((folder / run_folder.SCENARIO).read_text(encoding="utf-8"))
+        document = tomllib.loads((folder / run_folder.SCENARIO).read_text(encoding="utf-8"))
     except OSError, ValueError:
         return {}
+    # A scenario that names no rules ran under the latest of its release, so equal files can differ.
+    if isinstance(genesis := document.get("genesis"), dict):
+        genesis.setdefault("rules_version", summary.rules_version)
+    return document
 
 
 def _flatten(value: Any, path: str = "", keys: Sequence[str] = ()) -> Iterator[tuple[str, str]]:

@@ -47,6 +47,15 @@ def test_compare_exits_0_for_identical_runs(chainsim: Chainsim, runs: list[str])
     assert " milestones" in done.stdout
 
 
+def test_compare_names_the_rules_of_runs_whose_files_state_none(runs: list[str]) -> None:
+    earlier = Path(runs[0], "summary.json")
+    summary = json.loads(earlier.read_bytes())
+    latest = summary["rules_version"]
+    earlier.write_text(json.dumps(summary | {"rules_version": latest - 1}))
+    [row] = differences.compare([Path(run) for run in runs[:2]]).differing
+    assert (row.name, row.values) == ("genesis.rules_version", (str(latest - 1), str(latest)))
+
+
 def test_compare_lists_only_differing_values_and_exits_1(
     chainsim: Chainsim, runs: list[str]
 ) -> None:
