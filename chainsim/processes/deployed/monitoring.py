@@ -120,14 +120,14 @@ def metrics(service: Monitored) -> str:
     events, writes = service.backlog
     # Name -> (help text, value)
     gauges = {
-        "healthy": ("1 if /health answers 200", not health_problems(service)),
+        "healthy": ("Whether /health answers 200", not health_problems(service)),
         "height": ("The last block that was executed", height),
         "stable_height": ("The last stable checkpoint", stable),
         "view": ("The view or round", view),
         "epoch": ("The epoch of the committee in force", node.committee.epoch),
         "rules_version": ("The version of the ledger's rules in force", node.ledger.rules_version),
         "rules_supported": ("The latest version of the rules that it supports", RELEASE.rules),
-        "leader": ("1 if this validator leads", node.leader == node.id),
+        "leader": ("Whether this validator leads", node.leader == node.id),
         "peers": ("Validators and clients that are connected", len(service.endpoint.connected)),
         "archive_gaps": ("Ranges of blocks that the archive lacks", len(service.archive.wanted)),
         "peers_differing": (
