@@ -193,6 +193,30 @@ def test_a_released_deployment_upgrades_to_the_latest_rules_and_pays_a_reference
     assert collected(chainsim)["rules_version"] == rules
 
 
+async def upgrade_and_fix_an_exact_rate(network: Network) -> None:
+    async def code(sender: str, kind: str, body: str, *cosigners: str) -> str:
+        return (await network.submit(sender, operation_of(kind, body), *cosigners)).code
+
+    fixing = "date = 2021-03-09, rate = 157.123456"
+    assert await code("sbp", "FX_FIX", fixing) == "E_SCHEMA"
+    assert await code("v0", "RULES_UPGRADE", "version = 14", "v1", "v2") == "OK"
+    assert await code("sbp", "FX_FIX", fixing) == "OK"
+    # The use of the cap by this holding was rounded up under the old rules, and now moves in part.
+    accounts = 'source = "bank-b/equal", target = "bank-b/stub"'
+    assert await code("bank-b", "TRANSFER", f'{accounts}, amount = "10000000 EQUAL"') == "OK"
+    await network.stop(*VALIDATORS)
+    await network.start()
+    assert len(set(await network.heights())) == 1
+
+
+def test_a_deployment_of_rules_13_takes_an_exact_rate_only_after_an_upgrade(
+    chainsim, tmp_path: Path
+) -> None:
+    restored("3b53c6d", "pbft", tmp_path)
+    operate(tmp_path, upgrade_and_fix_an_exact_rate)
+    assert collected(chainsim)["rules_version"] == 13
+
+
 async def upgrade_and_limit_holders(network: Network) -> None:
     series = "PIB-5Y-05MAR2024"
 
