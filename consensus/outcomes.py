@@ -120,7 +120,7 @@ class Reason(_CheckedName):
     NOT_ADMITTED = "not-admitted", Outcome.REFUSED
     """A request's client, key or number is unusable, or the pool is full."""
 
-    NOT_LEADER = "not-leader", Outcome.REFUSED
+    NOT_THE_LEADER = "not-the-leader", Outcome.REFUSED
     """A proposal or NEW-VIEW is not from its view's leader."""
     SECOND_PROPOSAL = "second-proposal", Outcome.REFUSED
     """The receiver has another proposal for this height and view."""

@@ -49,7 +49,7 @@ class NormalCase:
         if message.sender == core.id:
             return Reason.OWN_MESSAGE
         if is_out_of_turn and not accepts(message, "not-the-leader"):
-            return Reason.NOT_LEADER
+            return Reason.NOT_THE_LEADER
         in_active_view = core.active and message.view == core.view
         slot = core.slot(message.sequence) if in_active_view else None
         # A replica accepts one proposal per slot and view. If it voted for a second one, two

@@ -90,7 +90,7 @@ class Entrance:
         """Check a NEW-VIEW's form, then collect the VIEW-CHANGEs that it names."""
         core = self.core
         if message.sender != core.committee.primary(message.view):
-            return Reason.NOT_LEADER
+            return Reason.NOT_THE_LEADER
         if message.sender == core.id:
             return Reason.OWN_MESSAGE
         # Never go back below a view that this replica has requested. Its VIEW-CHANGE for that view

@@ -72,7 +72,7 @@ class Agreement:
         accepts = core.accepts_proposal  # refuses every flaw, unless a user has overridden it
         is_out_of_turn = message.sender != core.proposer_in(message.view)
         if is_out_of_turn and not accepts(message, "not-the-leader"):
-            return Reason.NOT_LEADER
+            return Reason.NOT_THE_LEADER
         known = self.current.proposal if message.view == core.view else None
         if known is not None:
             if known.digest == message.digest:

@@ -28,7 +28,7 @@ RECENT_TIMEOUTS: Final = 16
 of the finding's stall."""
 REASONS: Final[dict[str, str]] = {
     Reason.NOT_A_MEMBER: "the sender was not in its validator set",
-    Reason.NOT_LEADER: "it expected another leader",
+    Reason.NOT_THE_LEADER: "it expected another leader",
     Reason.BAD_SIGNATURE: "a signature was invalid",
     Reason.FORGED_REQUEST: "the client's signature was invalid",
     Reason.UNCOUNTED_VOTE: "its `counts_vote` returned False",

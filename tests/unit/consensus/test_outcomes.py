@@ -74,7 +74,7 @@ def proposal_cases(proposal: Any, prepare: Any) -> list[tuple[str, list[Message]
     return [
         ("accepted", [proposal]),
         ("duplicate", [proposal, proposal]),
-        ("not-leader", [altered(proposal, sender="r1")]),
+        ("not-the-leader", [altered(proposal, sender="r1")]),
         ("wrong-digest", [altered(proposal, batch=OTHER)]),
         ("missing-block", [proposal.header]),
         ("second-proposal", [proposal, altered(proposal, batch=OTHER, digest=OTHER.digest)]),
@@ -144,7 +144,7 @@ def pbft_cases() -> list[tuple[str, list[Message]]]:
         ("accepted", [*plain, new_view(P, plain)]),
         ("awaits-data", [new_view(P, plain)]),
         ("accepted", [new_view(P, plain), *plain]),  # the last one has let the view begin
-        ("not-leader", [altered(new_view(P, plain), sender="r3")]),
+        ("not-the-leader", [altered(new_view(P, plain), sender="r3")]),
         ("missing-justification", [new_view(P, [], offers=())]),
         ("too-few-changes", [new_view(P, plain[1:])]),
         ("duplicate-change", [new_view(P, [plain[1], *plain[1:]])]),

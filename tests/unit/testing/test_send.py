@@ -59,7 +59,7 @@ def assert_sound(c):
         ("prepare", {"height": 900}, "outside-window"),
         ("prepare", {"from_": "outsider"}, "not-a-member"),
         ("commit", {"from_": "dealer-a"}, "not-a-member"),
-        ("pre-prepare", {}, "not-leader"),
+        ("pre-prepare", {}, "not-the-leader"),
         ("pre-prepare", {"from_": "r0"}, "duplicate"),
         ("pre-prepare", {"from_": "r0", "batch": []}, "second-proposal"),
     ],
@@ -268,7 +268,7 @@ def test_a_view_change_must_prove_its_blocks(make, reason):
     ("make", "reason"),
     [
         (lambda c, changes: {}, "accepted"),
-        (lambda c, changes: {"from_": "r3"}, "not-leader"),
+        (lambda c, changes: {"from_": "r3"}, "not-the-leader"),
         (lambda c, changes: {"view_changes": changes[:2]}, "too-few-changes"),
         (lambda c, changes: {"pre_prepares": []}, "not-highest-prepared"),
         (
