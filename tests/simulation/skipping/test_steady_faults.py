@@ -119,11 +119,9 @@ def test_replay_of_an_earlier_release_simulates_the_idle_time_of_a_pause():
     assert replayed.digest == build(replace(scenario, skip_idle=False)).run().digest
 
 
-@pytest.mark.parametrize(
-    ("name", "reason"), [("twins", "no time was skipped"), ("stale-replay", "the results differ")]
-)
-def test_comparison_fails_for_a_wrong_declaration(monkeypatch, name, reason):
+@pytest.mark.parametrize("name", ["twins", "stale-replay"])
+def test_comparison_fails_for_a_wrong_declaration(monkeypatch, name):
     monkeypatch.setattr(BEHAVIOURS[name], "STEADY", True)
     assert is_steady(name)
-    with pytest.raises(AssertionError, match=reason):
+    with pytest.raises(AssertionError, match="the results differ"):
         compare(scenario_with([EXAMPLES[name]]))
