@@ -41,13 +41,6 @@ from chainsim.testing.arguments.transactions import Labels
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.failure_reports import black_box, verdict
 from chainsim.testing.false_passes import used_clusters
-from chainsim.testing.false_passes.deceptions import (
-    NOBODY_DECEIVED,
-    Deception,
-    complaint,
-    deceptions,
-    without_deceptions,
-)
 from chainsim.testing.false_passes.oversights import Oversight, Oversights, Review
 from chainsim.testing.false_passes.refusals import UnreadRefusals
 from chainsim.testing.false_passes.unfinished import Wait, claims_progress, provisionally
@@ -56,6 +49,14 @@ from chainsim.testing.operations.queries import Readings
 from chainsim.testing.operations.request_operations import RequestOperations
 from chainsim.testing.parties.session import Controls
 from chainsim.testing.saved_scenario import save_scenario
+from chainsim.testing.stepping.deceptions import (
+    CHECKS_OF_RESULTS,
+    NOBODY_DECEIVED,
+    Deception,
+    complaint,
+    deceptions,
+    without_deceptions,
+)
 from chainsim.testing.stepping.stepper import Stepper
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
@@ -298,7 +299,8 @@ class Cluster(RequestOperations):
         """Run on for as long as ``check(*names)`` needs to judge its claims of progress."""
         operations = self._stepper.history.operation
         wait = Wait(names, self._simulation, self._recording, operations, self._oversights.required)
-        wait.expects_deception = deceived
+        if deceived:
+            wait.may_fail = CHECKS_OF_RESULTS
         if claims_progress(names, self._recording.base.expect):
             while (until_us := wait.next_stop_us()) is not None:
                 self._run_on(until_us, wait)

@@ -7,7 +7,7 @@ import pytest
 import chainsim
 from chainsim.contracts import Contract, call
 from chainsim.testing import CheckFailed, cluster
-from chainsim.testing.false_passes.deceptions import deceptions
+from chainsim.testing.stepping.deceptions import deceptions
 
 pytestmark = pytest.mark.slow
 
