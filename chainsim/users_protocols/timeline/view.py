@@ -52,8 +52,9 @@ class View:
     - ``…``: Part of a long value is left out.
     - ``●···``: One column per validator, with ``●`` at the validator that acts. ``━━━━`` is a
       fault.
-    - ``✗``: The violating event, and the earlier decision or claim that it contradicts. Events that
-      wait for the same disk sync may be marked together. A failure that no event causes, such as a
+    - ``✗``: The violating event, and the earlier decision or claim that it contradicts. A check
+      sees an event's responses only after its work and disk sync, so it may name a later time, and
+      events behind one sync may be marked together. A failure that no event causes, such as a
       missed deadline, has a line of its own.
     - ``v1'``: The second copy of a Byzantine validator that runs twice (Twins).
     - ``→``: The validator's responses in the order in which it returned them, or its note or

@@ -71,20 +71,23 @@ def _rival_outcomes(steps: list[TimelineStep], violation: FirstViolation) -> lis
 def _at_that_time(steps: list[TimelineStep], violation: FirstViolation) -> list[TimelineStep]:
     """The node's steps that were taken or traced at the time of the violation.
 
-    One disk sync can release the effects of several steps. Those that concern the violation's
-    index are preferred then, and the sync itself is marked only if nothing else is.
+    One disk sync can release the effects of several steps. Those that do something new are
+    preferred then, and among them those that concern the violation's index.
     """
-    found = [
-        step
-        for step in steps
-        if step.lane == violation.node
-        if violation.at_us in (step.at_us, *step.traced_us, *(i.synced_us for i in step.effects))
-    ]
-    acting = [step for step in found if step.effects]
+    found, novel = [], []
+    done: set[tuple[str, str, int, str]] = set()
+    for step in (step for step in steps if step.lane == violation.node):
+        actions = {(item.what, item.kind, item.index, item.text) for item in step.actions}
+        times_us = step.at_us, *step.traced_us, *(item.synced_us for item in step.effects)
+        if violation.at_us in times_us:
+            found.append(step)
+            if not actions <= done:
+                novel.append(step)
+        done |= actions
     about_index = [
-        step for step in acting if any(item.index == violation.height > 0 for item in step.effects)
+        step for step in novel if any(item.index == violation.height > 0 for item in step.effects)
     ]
-    return about_index or acting or found[-1:]
+    return about_index or novel or [step for step in found if step.effects] or found[-1:]
 
 
 def _claiming(steps: list[TimelineStep], claim: ClaimLine, is_quorum: bool) -> list[TimelineStep]:

@@ -57,6 +57,13 @@ def test_of_the_steps_behind_one_sync_only_those_about_the_violated_index_are_ma
     assert marked_numbers(step(1, 2, [9]), step(2, 3, [9]), step(3, 4, [9])) == [2]
 
 
+def test_a_step_that_only_resends_is_not_marked_beside_one_that_does_something_new():
+    first, resend, new = step(1, 3), step(2, 3, [9]), step(3, 3, [9])
+    new.effects.append(Item("send", kind="round-change", index=3))
+    assert marked_numbers(first, resend, new) == [3]
+    assert marked_numbers(first, resend) == [2]
+
+
 @pytest.mark.parametrize(
     ("shown", "place", "gap"), [((4, 5), 2, " "), ((1, 5), 2, "⋮"), ((1, 4), 4, " ")]
 )
