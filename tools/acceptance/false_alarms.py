@@ -16,7 +16,7 @@ from tools.acceptance import generated
 from tools.acceptance.command import ROOT, Scale, Verdict, chainsim_json
 from tools.journal import Journal, Result, Step
 
-FIRST_SEED: Final = 9_400_000
+FIRST_SEED: Final = 9_500_000
 """Once a check has been changed because of one of these seeds, they must be replaced."""
 CHUNK: Final = 50
 
@@ -57,6 +57,7 @@ _PROGRAM: Final = partial(_explore, "explore-protocol", "--exec")
 KINDS: Final[dict[str, tuple[int, Callable[..., Result]]]] = {
     "PBFT": (300, partial(_BASE, "consensus.protocol=pbft")),
     "QBFT": (300, partial(_BASE, "consensus.protocol=qbft")),
+    "Raft": (300, partial(_explore, "explore-protocol", "--set", "consensus.protocol=raft")),
     "etcd's raft": (100, partial(_PROGRAM, TARGET)),
     "the Tendermint example": (
         100,
