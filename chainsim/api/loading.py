@@ -112,7 +112,7 @@ def _generated(load_text: Callable[[str, str], Scenario], text: str, name: str) 
         return load_text(text, name)
     except ScenarioErrors as invalid:
         errors = (msgspec.structs.replace(error, line=None) for error in invalid.errors)
-        raise ScenarioErrors(name, errors) from None
+        raise ScenarioErrors(name, errors, invalid.examples) from None
 
 
 def guard_if_stored(source: Source, trusted_code: str) -> AbstractContextManager[None]:
@@ -187,7 +187,9 @@ def argument_for(source: Source) -> str:
 
 
 def format_scenario_errors(errors: ScenarioErrors) -> str:
-    """Formats scenario errors as ``source: n errors``, followed by one line per error."""
+    """Formats scenario errors as ``source: n errors``, followed by one line per error, and
+    by any examples."""
     count = len(errors.errors)
     lines = [f"{errors.source}: {count} error{'s' if count != 1 else ''}"]
-    return "\n".join([*lines, *(f"  {error}" for error in errors.errors)])
+    lines += (f"  {error}" for error in errors.errors)
+    return "\n\n".join(["\n".join(lines), *errors.examples])

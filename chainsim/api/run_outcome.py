@@ -100,6 +100,12 @@ class Run(Outcome):
     Reading a table that an older stored run lacks raises ``Refused``.
     """
 
+    _ADVICE: Final = dict.fromkeys(
+        ("report", "html", "to_html", "plot", "save"),
+        'save the run with chainsim.run(..., out="my-run"); the command `chainsim report my-run` '
+        "then writes its HTML page",
+    )
+
     def __init__(
         self,
         scenario: Scenario,

@@ -21,7 +21,8 @@ class Table(GivesHints, dict[str, list[Any]]):
     """Named columns of equal length, for ``pandas.DataFrame(table)``.
 
     As with a data frame, ``table[name]`` is a column, iteration yields the columns' names, and
-    ``len`` is the number of rows. A missing value is None.
+    ``len`` is the number of rows. A slice, as in ``table[:3]``, is a table of those rows. A missing
+    value is None.
     """
 
     note: str = ""
@@ -36,8 +37,11 @@ class Table(GivesHints, dict[str, list[Any]]):
                 column.append(value)
         return table
 
-    def __missing__(self, key: str) -> Any:
-        raise KeyError(f"no column {key}; the columns are {', '.join(self)}")
+    def __missing__(self, key: str | slice) -> Any:
+        if isinstance(key, slice):
+            return type(self)({name: column[key] for name, column in self.items()})
+        advice = "; read a row as table.rows()[0]" if isinstance(key, int) else ""
+        raise KeyError(f"no column {key}{advice}; the columns are {', '.join(self)}")
 
     if not TYPE_CHECKING:  # a type checker would accept every name
 

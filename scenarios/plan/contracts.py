@@ -14,7 +14,6 @@ import msgspec
 from consensus.declaring.lookup import import_named, is_withheld
 from consensus.errors import ConfigurationError
 from nodes.ledger.contracts.contract import Contract
-from nodes.ledger.contracts.guesses import advice_on_guess
 from nodes.ledger.contracts.program import (
     ContractProgram,
     arguments_type,
@@ -87,10 +86,12 @@ def contract_problems(genesis: Genesis) -> Iterator[ScenarioError]:
 def contract_class(code: str) -> type[Contract]:
     """Import and validate the class ``module:Class``. Raises ``VerbError``."""
     if ":" not in code:
-        raise VerbError("code", 'expected the class of the contract, like "escrow:Escrow"')
+        raise VerbError("code", 'expected the class of the contract, like code = "escrow:Escrow"')
     try:
         kind = import_named(code, "contract")
     except ConfigurationError as error:
+        from nodes.ledger.contracts.guesses import advice_on_guess
+
         raise VerbError("code", f"{error}{advice_on_guess(error.__cause__)}") from None
     if not (isinstance(kind, type) and issubclass(kind, Contract)):
         raise VerbError("code", f"{code} is not a subclass of chainsim.contracts.Contract")
@@ -98,7 +99,9 @@ def contract_class(code: str) -> type[Contract]:
     if not (marked_methods(kind, "call") or has_hook):
         raise VerbError("code", f"{code} has no method with @call")
     if kind.__init__ is not Contract.__init__:
-        raise VerbError("code", f"{code} can't have __init__; use settings and tables")
+        from nodes.ledger.contracts.guesses import SETTINGS_AND_TABLES
+
+        raise VerbError("code", f"{code} can't have __init__; {SETTINGS_AND_TABLES}")
     for name in dir(kind):
         if name.startswith("on_") and not hasattr(Contract, name):
             hint = typo_hint(name, list(_HOOKS))

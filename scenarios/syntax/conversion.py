@@ -27,6 +27,8 @@ Families = Mapping[type, Mapping[str, type]]
 """Base class of tagged tables -> its members by the value of the tag field."""
 Plain = Callable[[str, Any, str], Any]
 """(unit, value, path) -> the value in the notation that the unit parses. Raises ``UnitError``."""
+UsableKeys = Mapping[type, Callable[[Mapping[str, Any]], set[str]]]
+"""Class whose tables can use only some of its fields -> a function that finds those for a table."""
 
 
 class _Failed:
@@ -73,6 +75,7 @@ class Converter:
         plain: Plain = lambda _unit, value, _path: value,
         homes: remedies.Homes | None = None,
         removed_fields: tuple[str, ...] = (),
+        usable_keys: UsableKeys | None = None,
     ) -> None:
         """``plain`` rewrites a value before its unit parses it. ``homes`` lists the tables that
         have each field, for advice on a key in the wrong table. ``removed_fields`` are valid at the
@@ -82,6 +85,7 @@ class Converter:
         self._plain = plain
         self._homes = homes or {}
         self._removed_fields = removed_fields
+        self._usable_keys = usable_keys or {}
 
     def reject(self, path: str, message: str) -> Any:
         """Record an error and return the ``FAILED`` placeholder."""
@@ -123,6 +127,8 @@ class Converter:
         unknown = {key: given for key, given in table.items() if key not in known and key != skip}
         if unknown:
             valid = {*known, *(() if path else self._removed_fields)}
+            if cls in self._usable_keys:
+                valid = self._usable_keys[cls](table)
             for key, remedy in remedies.for_unknown_keys(unknown, valid, self._homes):
                 is_of_prices = key == "file" and table.keys() & remedies.QUOTE_FIELDS
                 advice = remedies.FOR_FILE_OF_PRICES if is_of_prices else remedy

@@ -40,7 +40,7 @@ _GUESSED_KEYS: Final = {
         'to expect a refusal, give its code, like expect_code = "E_FREE_BAL"',
     ),
     "args": ("call", "write the arguments into the call, like \"fee.send(amount='5 USD')\""),
-    "rate": ("workload", 'write workload = [{ kind = "transfers", rate = "100/s", stop = "10s" }]'),
+    "rate": ("workload", "a rate belongs to an entry of workload"),
 }
 """Keys that newcomers guess, each with the field that is meant and the advice if a table has it."""
 EXPECTED_BALANCE: Final = (

@@ -24,7 +24,8 @@ _CALLED_BY_PYTHON: Final = ("__init__", "__repr__", "__str__", "_repr_html_")
 class GivesHints:
     """Base class of objects that list their attributes when asked for an unknown one, and whose
     constructor and public methods list their keywords likewise. Those methods, and public
-    properties, compute in a standard decimal context."""
+    properties, compute in a standard decimal context. A subclass may map names that users guess to
+    advice, in ``_ADVICE``."""
 
     __slots__ = ()  # so that a struct can inherit from it
 
@@ -89,7 +90,9 @@ def _unknown_attribute(owner: object, name: str, groups: Mapping[str, Sequence[s
     }
     sections["other" if groups else "attributes"] = sorted(set(public).difference(*groups.values()))
     problem = f"{type(owner).__name__!r} object has no attribute {name!r}"
-    return "\n  ".join([problem + typo_hint(name, public), *lines_by_group(sections)])
+    advice = getattr(type(owner), "_ADVICE", {}).get(name)
+    hint = f"; {advice}" if advice else typo_hint(name, public)
+    return "\n  ".join([problem + hint, *lines_by_group(sections)])
 
 
 def public_function[C: Callable[..., Any]](
@@ -133,6 +136,8 @@ def _add_parameters(error: TypeError, function: Callable[..., object]) -> None:
     is_of_call = error.__traceback__ is not None and error.__traceback__.tb_next is None
     if is_of_call and (known := _keywords(function)):
         error.args = (f"{error}\n  it takes: {', '.join(f'{name}=' for name in known)}",)
+    elif is_of_call and function.__doc__:
+        error.args = (f"{error}\n  {function.__doc__.splitlines()[0]}",)
 
 
 @cache

@@ -74,6 +74,8 @@ def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int
             "to, view, sequence, nth or probability. A function takes the place of the type: "
             "drop(lambda m: m.sequence > 2). To change messages, write a chainsim.Attack"
         )
+    if isinstance(nodes := fields.get("nodes"), tuple) and int in map(type, nodes):
+        raise WrongUse(f'name a validator by its id, as in {kind}("{base.validators[0].id}")')
     table = _kwargs_to_table({"kind": kind, **fields})
     if kind == "stage" and now_us > 0:
         raise WrongUse("stages follow one another from time 0: add them before time passes")

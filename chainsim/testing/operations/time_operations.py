@@ -237,7 +237,8 @@ class TimeOperations(Readings, ABC):
         return are_stored()
 
     def run(self) -> RunResult:
-        """Run to the scenario's end, as the command line would. No request or fault can follow."""
+        """Run to the scenario's end; ``run_for("5s")`` runs for a time. No request or fault can
+        follow."""
         self._run(self._recording.base.duration, stop=self._simulation.may_stop)
         self.has_ended = True
         result = self._oversights.result = self._simulation.conclude()

@@ -3,6 +3,7 @@
 The advice is added to Python's own error, so that no read of an attribute becomes slower.
 """
 
+from traceback import walk_tb
 from typing import Final
 
 from nodes.ledger.contracts.contract import Contract
@@ -31,9 +32,11 @@ _ADVICE: Final = {
     "payable": "mark the method with @call, and take the sender's money with self.reserve(amount)",
     "constructor deploy init": "declare settings in the class, like `fee: int = 1`",
     "emit event log": "there are no events; return the value, which goes into the receipt",
+    "refund unlock": "give a hold back to its owner with self.release(hold)",
+    "owner admin": "declare a setting in the class, like `owner: PartyId`",
     "msg tx caller": "the caller is self.sender, and an amount is an argument of the type Money",
-    "block timestamp": "the time is self.now, and the business day self.today",
-    "revert": 'refuse a call with self.require(condition, "reason")',
+    "block timestamp time": "the time is self.now, and the business day self.today",
+    "revert reject refuse fail abort": 'refuse a call with self.require(condition, "reason")',
     "transfer transferfrom send": "write self.pay(self.reserve(amount), amount, to=party)",
     "balanceof balances": "write self.balance(party, asset)",
     "totalsupply": "write self.supply(series)",
@@ -43,13 +46,20 @@ _ADVICE: Final = {
 }
 """Advice by the names of Solidity and Vyper, in lower case and without underscores."""
 
+SETTINGS_AND_TABLES: Final = (
+    'declare a setting in the class, like `limit: Money = Money("20 USD")`, and keep state in a '
+    "table, like `sent = Table(Money)`, with self.sent[self.sender] = amount"
+)
+_TIME: Final = (
+    "self.now is a timedelta since the run began; write `from datetime import timedelta`, and "
+    "self.now + timedelta(seconds=5)"
+)
 _TABLE: Final = "declare a table with the type of its rows alone, like `counts = Table(int)`"
 _USAGE: Final = {
     "Contract.pay()": _ADVICE["transfer transferfrom send"],
     "call() missing": "write @call without brackets",
     "Table.__init__()": _TABLE,
     f"Too many arguments for {Table}": _TABLE,
-    "Missing required argument 'asset'": 'write Money(5, "USD")',
 }
 """Advice by the beginning of the message of a ``TypeError``, which has no other details."""
 
@@ -66,16 +76,33 @@ def advice_on_guess(error: BaseException | None) -> str:
         case ImportError(name=module, name_from=str(name)) if module == MODULE:
             return _foreign_advice(name) or f"; it has {', '.join(EXPORTS)}"
         case AttributeError(obj=Contract(), name=str(name)):
-            return _foreign_advice(name) or f"; every contract has {', '.join(_members())}"
+            return _foreign_advice(name) or (
+                f"; every contract has {', '.join(_members())}. For more, {SETTINGS_AND_TABLES}"
+            )
         case AttributeError(obj=Rows()):
             return (
                 "; a table has table[key] = row, del, in, len, get, first, keys, values and items"
             )
+        case KeyError() if _is_raised_by_table(error):
+            return (
+                " is not in the table; read with table.get(key, default), or first refuse with "
+                "self.require(key in table, reason)"
+            )
+        case TypeError() if "'datetime.timedelta'" in str(error):
+            return f"; {_TIME}"
         case TypeError():
             for beginning, advice in _USAGE.items():
                 if str(error).startswith(beginning):
                     return f"; {advice}"
     return ""
+
+
+def _is_raised_by_table(error: BaseException) -> bool:
+    frames = [frame for frame, _ in walk_tb(error.__traceback__)]
+    return bool(frames) and frames[-1].f_code in (
+        Rows.__getitem__.__code__,
+        Rows.__delitem__.__code__,
+    )
 
 
 def _members() -> list[str]:

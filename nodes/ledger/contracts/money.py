@@ -1,7 +1,8 @@
 """``Money``, with which a contract computes, and its conversion to the ledger's minor units."""
 
+import re
 from decimal import Decimal
-from typing import Final
+from typing import Final, cast
 
 import msgspec
 from msgspec.structs import force_setattr
@@ -18,20 +19,28 @@ MAX_DIGITS: Final = 1000
 
 _DECIMALS: Final = decimal_context()
 """Does all arithmetic here, since a contract may call it under a decimal context of its own."""
+_IN_THE_TEXT: Final = cast("str", msgspec.UNSET)
+"""Stands for the asset in ``Money("5 USD")``. JSON must still state an asset."""
+_TEXT: Final = re.compile(r"(-?(?:[1-9][0-9]{0,2}(?:,[0-9]{3})+|[0-9]+)(?:\.[0-9]+)?) (\S+)")
 
 
 class Money(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """An amount of a currency, of a bond's face value, or of a commodity in its unit:
-    ``Money(Decimal("99.50"), "USD")`` or ``Money(3_000_000, "BOND")``.
+    ``Money(Decimal("99.50"), "USD")``, ``Money("99.50 USD")`` or ``Money(3_000_000, "BOND")``.
 
     Amounts of one asset can be added, subtracted and compared, and a number can multiply or divide
     them. The result keeps all its decimals until the ledger moves it, which rounds it down.
     """
 
     amount: Decimal
-    asset: str
+    asset: str = _IN_THE_TEXT
 
     def __post_init__(self) -> None:
+        if self.asset is _IN_THE_TEXT:
+            if not (parts := _TEXT.fullmatch(str(self.amount))):
+                raise TypeError('expected a number and an asset, like Money(5, "USD")')
+            force_setattr(self, "amount", parts[1].replace(",", ""))
+            force_setattr(self, "asset", parts[2])
         force_setattr(self, "amount", _exact(self.amount))
 
     def __str__(self) -> str:

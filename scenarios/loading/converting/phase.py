@@ -51,6 +51,8 @@ from scenarios.syntax.united_kingdom import rewrite_uk
 from scenarios.tables.meanings import Meanings
 from scenarios.tables.qbft_spec import expand_besu_preset
 from scenarios.values.money import Decimals
+from scenarios.verbs.spec import Verb
+from scenarios.verbs.table import keys_of_step
 from scenarios.workload import WORKLOADS, Workload
 
 FAMILIES: Final[Families] = {Fault: FAULTS, Workload: WORKLOADS}
@@ -229,7 +231,7 @@ def convert_document(expanded: Expanded) -> Converted:
         for key, tables in _HOMES.items()
         if tables[0] or key not in read.source.top_level
     }
-    converter = Converter(FAMILIES, notation.plain, homes, _LOADER_FIELDS)
+    converter = Converter(FAMILIES, notation.plain, homes, _LOADER_FIELDS, {Verb: keys_of_step})
     scenario: Scenario = converter.struct(Scenario, read.document)
     for error in converter.errors:
         # A data file or limit that could not be read has been reported already.

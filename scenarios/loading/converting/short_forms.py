@@ -56,6 +56,13 @@ from scenarios.workload.dvp import Dvp
 
 _WITH_DEFAULTS: Final = ("bond", "bill", "sukuk", "commodity", "token")
 """The instruments with a default issue date and denomination. The others have national rules."""
+_GUESSED_VERBS: Final = {
+    **dict.fromkeys(("transfer", "send", "payment"), "pay"),
+    **dict.fromkeys(("trade", "buy", "swap", "dvp"), "sell"),
+    **dict.fromkeys(("mint", "deposit", "fund"), "issue"),
+    **dict.fromkeys(("burn", "withdraw"), "redeem"),
+}
+"""Words that newcomers take for verbs, each with the verb that does the job."""
 _ENTRY: Final = re.compile(r"workload\[\d+\](\.steps\[\d+\])?|genesis\.accounts\[\d+\]")
 
 
@@ -333,13 +340,16 @@ def _traders(workload: Auction | Dvp, scenario: Scenario) -> list[str]:
 
 def _missing_verb_message(step: Raw) -> str:
     """Return the error message for a step without a known verb, with a hint if one is misspelt."""
-    if fault := next((key for key in step if key in FAULTS), None):
+    if fault := next((key for key in step if key in FAULTS or key == "fault"), None):
         example = 'faults = ["crash node=leader at=2s for=10s"]'
-        return f"{fault} is a fault, not a step; list it at the top level, as in {example}"
+        what = "this" if fault == "fault" else fault
+        return f"{what} is a fault, not a step; list it at the top level, as in {example}"
     if step.keys() & {"expect", "balance"}:
         return f"an expectation is not a step; {EXPECTED_BALANCE}"
     if step.keys() & {"wait", "sleep"} and step.keys() <= {"wait", "sleep", "at"}:
         return 'a pause is not a step; give the next step its time, like at = "5s"'
+    if guess := next((key for key in step if key in _GUESSED_VERBS), None):
+        return f"the step has no verb; in place of {guess}, write {_GUESSED_VERBS[guess]}"
     hints = (typo_hint(key, VERB_NAMES) for key in step)
     hint = next(filter(None, hints), ".")
     return (

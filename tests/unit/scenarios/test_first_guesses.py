@@ -1,19 +1,22 @@
 """The first error about a newcomer's guess names all that is missing, or shows the right form."""
 
 import re
+from decimal import Decimal
 from enum import Enum
 from typing import Literal
 
+import msgspec
 import pytest
 
 import chainsim.contracts
-from chainsim.contracts import Contract, Table, call
-from chainsim.testing import cluster
+from chainsim.contracts import Contract, Money, Table, call
+from chainsim.testing import WrongUse, cluster
 from consensus.declaring.lookup import import_named
 from consensus.errors import ConfigurationError
 from nodes.ledger.contracts.guesses import EXPORTS
 from nodes.ledger.contracts.program import ContractProgram
 from scenarios.errors import ScenarioErrors
+from scenarios.loading.examples import EXAMPLES, Example
 from tests.options import load, load_text
 from tests.unit.ledger.contracts.market import Market
 
@@ -38,6 +41,15 @@ class Shop(Contract):
 
     def popping(self) -> None:
         self.stock.pop(1)
+
+    def looking_up(self) -> int:
+        return self.stock[1]
+
+    def waiting(self) -> object:
+        return self.now + 5
+
+    def assigning(self) -> None:
+        self.price = Money("5 USD")
 
     def requiring(self) -> None:
         require(True, "never")  # noqa: F821
@@ -113,7 +125,7 @@ def test_file_in_place_of_a_module_gets_the_name_of_the_module(guess: str, name:
         ("@view\ndef total(self): pass", "@figure"),
         ("from chainsim.contracts import external", "@call"),
         ("from chainsim.contracts import Table\nTable[str, int]", "Table(int)"),
-        ("from chainsim.contracts import Money\nMoney('5 USD')", 'Money(5, "USD")'),
+        ("from chainsim.contracts import Money\nMoney('5')", 'Money(5, "USD")'),
         ("from chainsim import Money", "from chainsim.contracts import Money"),
     ],
 )
@@ -127,11 +139,18 @@ def test_unknown_name_in_the_module_of_a_contract_gets_advice(
 
 @pytest.mark.parametrize(
     ("method", "advice"),
-    [("emitting", "no events"), ("popping", "del, in"), ("requiring", "self.require")],
+    [
+        ("emitting", "no events"),
+        ("popping", "del, in"),
+        ("requiring", "self.require"),
+        ("looking_up", "table.get"),
+        ("waiting", "seconds=5"),
+        ("assigning", r"price = Table\(Money\)"),
+    ],
 )
 def test_unknown_name_in_a_method_of_a_contract_gets_advice(method: str, advice: str) -> None:
     program = ContractProgram(Shop, "shop", {})
-    with pytest.raises((NameError, AttributeError), match=advice):
+    with pytest.raises((NameError, AttributeError, KeyError, TypeError), match=advice):
         program.ask(Market(program).ledger.reader(), method)
 
 
@@ -154,3 +173,64 @@ def test_other_file_in_place_of_a_scenario_gets_advice(
 def test_too_many_arguments_of_a_public_function_list_its_keywords() -> None:
     with pytest.raises(TypeError, match="protocol="):
         cluster(4, "raft")
+
+
+@pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: example.subject)
+def test_example_below_an_error_is_a_scenario_that_passes(example: Example) -> None:
+    assert chainsim.run(example.toml).ok
+
+
+def step(fields: str) -> str:
+    return f'steps = [{{ from = "alice", to = "bob", {fields} }}]'
+
+
+@pytest.mark.parametrize(
+    ("guess", "subject"),
+    [
+        ('bonds.GOV1 = { coupon = "5%" }', "a bond"),
+        ('genesis.series = [{ id = "B", price = 99, face = "1 USD" }]', "a bond"),
+        (step('trade = "1 USD"'), "a trade"),
+        (step('pay = "1 USD", times = 5'), "repeated payments"),
+        ("rate = 100", "repeated payments"),
+        (step('pay = "1 USD", deadline = "5s"'), "a deadline"),
+        ('expect.max_outage = "5s"', "a fault"),
+        ('validators = ["central-bank", "a", "b", "c"]', "validators"),
+        ("expect.alice = 5", "payments and balances"),
+    ],
+)
+def test_unknown_entry_gets_the_nearest_example(guess: str, subject: str) -> None:
+    with pytest.raises(ScenarioErrors) as raised:
+        load_text(MARKET + guess)
+    [example] = raised.value.examples
+    assert example.startswith(f"An example of {subject}")
+
+
+def test_unknown_field_of_a_step_lists_only_the_fields_of_its_verb() -> None:
+    errors = errors_of('[[steps]]\npay = "1 USD"\nfrom = "alice"\nto = "bob"\nevery = "1s"')
+    assert "queue" in errors
+    assert "rate" not in errors
+
+
+def test_verb_with_an_invalid_value_gets_one_error() -> None:
+    assert len(errors_of('[[steps]]\npay = 10\nfrom = "alice"\nto = "bob"').splitlines()) == 1
+
+
+def test_money_takes_the_text_of_an_amount_but_its_json_needs_an_asset() -> None:
+    assert Money("1,000.50 USD") == Money(Decimal("1000.50"), "USD")
+    with pytest.raises(TypeError):
+        Money("5 million USD")
+    with pytest.raises(msgspec.ValidationError):
+        msgspec.json.decode('{"amount": "5"}', type=Money)
+
+
+def test_slice_of_a_table_has_those_rows() -> None:
+    run = chainsim.run(MARKET + ISSUE * 3)
+    assert run.settlements[1:].rows() == run.settlements.rows()[1:] != []
+    assert run.figures[:2].rows() == run.figures.rows()[:2]
+
+
+def test_number_in_place_of_a_validator_or_a_duration_gets_advice() -> None:
+    with pytest.raises(WrongUse, match=r'crash\("r0"\)'):
+        cluster(4).crash(0)
+    with pytest.raises(TypeError, match="run_for"):
+        cluster(4).run(5)

@@ -12,6 +12,7 @@ from chainsim.report.wording.network.faults import sole_absence
 from chainsim.results.values.summary import ExpectationLine, RunSummary
 from chainsim.results.wording.branches import scope
 from chainsim.support.text.quantities import plural
+from nodes.ledger.values.codes import E_CONTRACT, OK
 
 
 class FailedStep(NamedTuple):
@@ -39,6 +40,8 @@ def failed_steps(summary: RunSummary, names: Names) -> list[FailedStep]:
         is_dependent = bool(root and rows and first == root.source)
         absent = _absent_party(line, names)
         outcome = f"{f'{absent} was absent' if absent else step.fate()} ({step.code})"
+        if step.code == E_CONTRACT and line.wanted == OK:  # Authors often test their refusals.
+            outcome += f'; if that is intended, add expect_code = "{E_CONTRACT}"'
         if is_dependent:
             outcome = f"it needs {rows[0].place}"
         rows.append(FailedStep(_source_without_file(step.source), step.text, outcome, is_dependent))
