@@ -11,7 +11,7 @@ class FigureTable(Table):
     """A table with a row for each figure. A key that is no column names a figure as a limit does,
     such as ``"p99"`` or ``"longest outage"``, and gives that figure's ``value``."""
 
-    def __missing__(self, key: str | slice) -> Any:
+    def __missing__(self, key: object) -> Any:
         if isinstance(key, slice):
             return super().__missing__(key)
         values = dict(zip(self["name"], self["value"], strict=True))

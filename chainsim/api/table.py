@@ -37,7 +37,7 @@ class Table(GivesHints, dict[str, list[Any]]):
                 column.append(value)
         return table
 
-    def __missing__(self, key: str | slice) -> Any:
+    def __missing__(self, key: object) -> Any:
         if isinstance(key, slice):
             return type(self)({name: column[key] for name, column in self.items()})
         advice = "; read a row as table.rows()[0]" if isinstance(key, int) else ""

@@ -59,7 +59,7 @@ EXAMPLES: Final = (
     ),
     Example(
         "a bond with its issue, coupon and repayment",
-        "bond bill asset series security securities instrument coupon maturity",
+        "bond bill asset series security securities instrument coupon maturity auction",
         """
 calendar.start = 2027-03-01
 duration = "95d"
@@ -78,13 +78,21 @@ maturity_date = 2027-06-01""",
     ),
     Example(
         "a commodity",
-        "commodity commodities gold metal",
+        "commodity commodities gold silver oil metal",
         """
 genesis.series = [{ id = "GOLD", instrument = "commodity", price = "4000 USD" }]
 steps = [
   { issue = "5 oz GOLD", to = "alice" },
   { pay = "2 oz GOLD", from = "alice", to = "bob" },
 ]""",
+    ),
+    Example(
+        "a token, such as a stablecoin",
+        "token coin stablecoin cbdc currency currencies usdc usdt decimal",
+        """
+genesis.currencies = ["USD", "COIN"]
+genesis.decimals = { COIN = 2 }
+steps = [{ issue = "100 COIN", to = "alice" }]""",
     ),
     Example(
         "repeated payments",
@@ -107,16 +115,8 @@ workload = [{{ kind = "transfers", rate = "5/s", stop = "10s", largest = "2 USD"
 expect.metric = ["slowest <= 5s", "obligations late == 0"]""",
     ),
     Example(
-        "a fault, with limits on the outage and latency",
-        "fault crash partition outage downtime uptime latency p50 p95 p99 throughput metric limit",
-        f"""{_STEPS}
-faults = ["crash node=leader at=1s for=10s"]
-expect.metric = ["longest outage <= 8s", "p99 < 10s"]""",
-        "chainsim run --fault help",
-    ),
-    Example(
         "validators and their network",
-        "validator node protocol consensus network",
+        "validator node protocol consensus network latency",
         f"""
 validators = [  # or a number
   {{ id = "central-bank", role = "central-bank" }},
@@ -129,8 +129,16 @@ network.latency = "20ms"
 steps = [{_ISSUE}]""",
     ),
     Example(
+        "a fault, with limits on the outage and latency",
+        "fault crash partition outage downtime uptime latency p50 p95 p99 throughput metric limit",
+        f"""{_STEPS}
+faults = ["crash node=leader at=1s for=10s"]
+expect.metric = ["longest outage <= 8s", "p99 < 10s"]""",
+        "chainsim run --fault help",
+    ),
+    Example(
         "payments and balances",
-        "pay payment transfer send step balance account expect",
+        "pay payment transfer send step balance account parties expect",
         f"""
 steps = [
   {_ISSUE},  # her opening balance
@@ -143,7 +151,7 @@ expect.balance = [{{ account = "bob", amount = "10 USD" }}]""",
 
 _IS_OF_FORM: Final = re.compile(
     r"unknown (field|kind|figure)|missing|has no verb|takes no `|is a fault"
-    r"|expected (a table|an array)"
+    r"|expected (a table|an array|names)"
 )
 """Matches the errors about the form of an entry, as opposed to one of its values."""
 _INDEX_OR_KEY: Final = re.compile(r"\[([0-9]+)\]|([\w-]+)")
@@ -180,7 +188,9 @@ def _keys_of(error: ScenarioError, document: dict[str, Any]) -> list[str]:
     if not keys:
         return []
     if error.message.startswith("unknown currency or series"):
-        return [] if "genesis" in document or "extends" in document else ["series"]
+        if "genesis" in document or "extends" in document:
+            return []
+        return [*re.findall(r'"(\w+)"', error.message), "series"]  # The name may be "GOLD".
     if error.message.startswith("unknown party") and keys == ["validators"]:
         return keys
     if not _IS_OF_FORM.search(error.message):
@@ -192,8 +202,11 @@ def _keys_of(error: ScenarioError, document: dict[str, Any]) -> list[str]:
 
 
 def _first_example(keys: list[str]) -> Example | None:
+    candidates: tuple[Example, ...] = EXAMPLES
+    if keys[-1:] == ["expect"]:  # There, a word such as "latency" is no setting.
+        candidates = tuple(example for example in EXAMPLES if "\nexpect." in example.body)
     for word in _words_in(keys):
-        for example in EXAMPLES:
+        for example in candidates:
             if {word, word.removesuffix("s")} & set(example.words.split()):
                 return example
     return None

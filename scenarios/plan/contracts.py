@@ -7,7 +7,7 @@ of the file, and the ledger gets only exact values.
 import inspect
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from typing import Any, Final
+from typing import Any, Final, get_origin
 
 import msgspec
 
@@ -22,6 +22,7 @@ from nodes.ledger.contracts.program import (
 )
 from nodes.ledger.contracts.reading import LedgerReader
 from nodes.ledger.contracts.row_format import with_sorted_sets
+from nodes.ledger.contracts.tables import Table
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.programs import PROGRAMS
 from nodes.ledger.settlement.contract_calls import MAX_ARGUMENTS_LENGTH, ContractCall
@@ -48,6 +49,9 @@ def load_program(deployed: DeployedContract, names: Names) -> ContractProgram:
     field is ``code`` or a setting."""
     kind = contract_class(deployed.code)
     types, stated = setting_types(kind), msgspec.json.decode(deployed.settings)
+    for name, hint in types.items():
+        if Table in (hint, get_origin(hint)):
+            raise VerbError(name, f"a table is assigned in the class, like `{name} = Table(Money)`")
     required = [name for name in types if not _has_default(kind, name)]
     settings = _typed_values(stated, types, required, names, "setting")
     program = PROGRAMS[deployed] = ContractProgram(kind, deployed.id, settings)
@@ -90,9 +94,7 @@ def contract_class(code: str) -> type[Contract]:
     try:
         kind = import_named(code, "contract")
     except ConfigurationError as error:
-        from nodes.ledger.contracts.guesses import advice_on_guess
-
-        raise VerbError("code", f"{error}{advice_on_guess(error.__cause__)}") from None
+        raise VerbError("code", f"{error}{_advice(error.__cause__)}") from None
     if not (isinstance(kind, type) and issubclass(kind, Contract)):
         raise VerbError("code", f"{code} is not a subclass of chainsim.contracts.Contract")
     has_hook = any(getattr(kind, name) is not getattr(Contract, name) for name in _HOOKS)
@@ -116,9 +118,15 @@ def contract_class(code: str) -> type[Contract]:
         for method in marked_methods(kind, "call"):
             msgspec.json.Decoder(arguments_type(kind, method))
     except (NameError, TypeError, RecursionError) as error:
-        problem = f"can't read the annotations of {code}: {error}{advice_on_guess(error)}"
+        problem = f"can't read the annotations of {code}: {error}{_advice(error)}"
         raise VerbError("code", problem) from None
     return kind
+
+
+def _advice(error: BaseException | None) -> str:
+    from nodes.ledger.contracts.guesses import advice_on_guess
+
+    return advice_on_guess(error)
 
 
 def _check_signatures(kind: type[Contract], code: str) -> None:

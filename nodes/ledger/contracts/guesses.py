@@ -7,6 +7,7 @@ from traceback import walk_tb
 from typing import Final
 
 from nodes.ledger.contracts.contract import Contract
+from nodes.ledger.contracts.holds import Hold
 from nodes.ledger.contracts.tables import Rows, Table
 
 MODULE: Final = "chainsim.contracts"
@@ -57,6 +58,8 @@ _TIME: Final = (
 _TABLE: Final = "declare a table with the type of its rows alone, like `counts = Table(int)`"
 _USAGE: Final = {
     "Contract.pay()": _ADVICE["transfer transferfrom send"],
+    "Contract.require()": _ADVICE["revert reject refuse fail abort"],
+    "LedgerReader.balance()": 'write self.balance(party, "USD")',
     "call() missing": "write @call without brackets",
     "Table.__init__()": _TABLE,
     f"Too many arguments for {Table}": _TABLE,
@@ -81,8 +84,11 @@ def advice_on_guess(error: BaseException | None) -> str:
             )
         case AttributeError(obj=Rows()):
             return (
-                "; a table has table[key] = row, del, in, len, get, first, keys, values and items"
+                "; read a row as table[key]. A table also has table[key] = row, del, in, len, get, "
+                "first, keys, values and items"
             )
+        case AttributeError(obj=Hold()):
+            return "; write self.left(hold), self.pay(hold, amount, to=party) or self.release(hold)"
         case KeyError() if _is_raised_by_table(error):
             return (
                 " is not in the table; read with table.get(key, default), or first refuse with "
@@ -90,6 +96,8 @@ def advice_on_guess(error: BaseException | None) -> str:
             )
         case TypeError() if "'datetime.timedelta'" in str(error):
             return f"; {_TIME}"
+        case TypeError() if "operand" in str(error) and "'Money'" in str(error):
+            return "; Money has +, -, * and /, as in self.rounded(amount * 2 / 100), and .amount"
         case TypeError():
             for beginning, advice in _USAGE.items():
                 if str(error).startswith(beginning):

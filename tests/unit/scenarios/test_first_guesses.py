@@ -195,6 +195,9 @@ def step(fields: str) -> str:
         (step('pay = "1 USD", deadline = "5s"'), "a deadline"),
         ('expect.max_outage = "5s"', "a fault"),
         ('validators = ["central-bank", "a", "b", "c"]', "validators"),
+        ('latency = "5ms"', "validators"),
+        ('expect.latency = "5ms"', "a fault"),
+        (step('pay = "5 GOLD"'), "a commodity"),
         ("expect.alice = 5", "payments and balances"),
     ],
 )
