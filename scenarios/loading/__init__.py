@@ -4,5 +4,5 @@ The folders ``reading``, ``converting``, ``checking`` and ``warning`` run in tha
 has its entry points in ``phase.py``. Before the last phase, ``slips`` refuses the values that were
 probably not meant. Several phases use the other folders: ``cross_field_rules`` finds errors that
 involve several fields, ``user_notation`` rewrites amounts and dates, and ``programmes`` expands
-auctions that repeat.
+auctions that repeat. ``examples`` has the files that are shown below errors.
 """

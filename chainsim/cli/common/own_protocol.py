@@ -117,7 +117,8 @@ def user_code_error_message(error: Exception) -> str:
     if origin := error_origin(error, code):
         place = _location(origin.function, origin.file, origin.line)
         message = f"The {origin.culprit} raised {what}\n  {place}"
-        is_own_error = traceback.extract_tb(error.__traceback__)[-1].filename == origin.file
+        frames = traceback.extract_tb(error.__traceback__)
+        is_own_error = bool(frames) and frames[-1].filename == origin.file
         is_meant_as_refusal = is_own_error and type(error) in (
             ValueError,
             AssertionError,
