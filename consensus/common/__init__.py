@@ -5,7 +5,9 @@ package provides the rest of a replica. Rule numbers are those of ``consensus/pb
 
 - ``replica``: event dispatch
 - ``reception``: the hook that sees each message, and the reports of messages' outcomes
-- ``core``: shared state, effects, keys, and the hooks that a protocol implements
+- ``core``: shared state and effects
+- ``signatures``: keys, signing, and the checks of signatures and proofs
+- ``protocol_hooks``: the methods that a protocol implements
 - ``states``: the flags of a replica, their transitions, and what each allows
 - ``ballot``: vote counting (rules 2 and 32)
 - ``pacing``: flow control for proposals (rule 7)

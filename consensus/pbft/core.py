@@ -2,7 +2,7 @@
 
 A replica is split into components, such as the normal case, the view change and the time-outs. Each
 holds the one ``Core``, and reaches the others through it. The components that all protocols share
-(``consensus.common``) call the *hooks* below, which ``consensus.common.core`` documents. Rule
+(``consensus.common``) call the *hooks* below, which ``common.protocol_hooks`` documents. Rule
 numbers are those of ``consensus/pbft/README.md``.
 """
 
