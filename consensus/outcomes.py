@@ -37,6 +37,7 @@ class Outcome(_CheckedName):
 
     ACCEPTED = "accepted"
     KEPT = "kept"
+    DISCARDED = "discarded"
     IGNORED = "ignored"
     REFUSED = "refused"
     UNKNOWN = "unknown"
@@ -72,12 +73,23 @@ class Reason(_CheckedName):
     AWAITS_DATA = "awaits-data", Outcome.KEPT
     """A NEW-VIEW names changes, blocks or a checkpoint that the receiver lacks."""
 
+    HEIGHT_PASSED = "height-passed", Outcome.DISCARDED
+    """Its height became old."""
+    VIEW_PASSED = "view-passed", Outcome.DISCARDED
+    """Its view ended."""
+    EPOCH_PASSED = "epoch-passed", Outcome.DISCARDED
+    """Its epoch ended."""
+    EVICTED = "evicted", Outcome.DISCARDED
+    """It was removed sooner, as for a later one."""
+    RECEIVER_STOPPED = "receiver-stopped", Outcome.DISCARDED
+    """The receiver crashed or restarted."""
+
     DUPLICATE = "duplicate", Outcome.IGNORED
     """The receiver has it already."""
     OLD_VIEW = "old-view", Outcome.IGNORED
     """Its view is over, or it would begin a view that has begun."""
     OLD_HEIGHT = "old-height", Outcome.IGNORED
-    """Its height is decided. PBFT counts votes until a checkpoint covers it."""
+    """Its height is decided (QBFT), or a stable checkpoint covers it (PBFT)."""
     OLD_EPOCH = "old-epoch", Outcome.IGNORED
     """Its epoch is over."""
     ALREADY_EXECUTED = "already-executed", Outcome.IGNORED
@@ -106,7 +118,8 @@ class Reason(_CheckedName):
     MALFORMED = "malformed", Outcome.REFUSED
     """Its type, a number, a size or an attachment is not allowed."""
     OUTSIDE_WINDOW = "outside-window", Outcome.REFUSED
-    """Its height or epoch is too far ahead."""
+    """It is over one epoch ahead, over ``consensus.limits.heights_ahead`` (4) past QBFT's open
+    height, or over twice ``consensus.window`` past PBFT's stable checkpoint."""
     BUFFER_FULL = "buffer-full", Outcome.REFUSED
     """Its sender has too many early messages."""
     RATE_LIMITED = "rate-limited", Outcome.REFUSED

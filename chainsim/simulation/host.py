@@ -163,7 +163,8 @@ class SimHost(Processor):
 
     def _watch_outcomes(self) -> None:
         assert self.inbox is None, "a run that follows its messages in order has no look-ahead"
-        self._outcomes = OutcomeWatch(self.id, self._world.recorder)
+        replica = self.node.replica if isinstance(self.node, Validator) else None
+        self._outcomes = OutcomeWatch(self.id, self._world.recorder, replica)
         if isinstance(self.node, Validator):
             self.node.report_outcomes_to(self._outcomes)
 
@@ -199,6 +200,8 @@ class SimHost(Processor):
             self.promised.note()
         self.promised.crashed(survival)
         self.kept = self.buffer_peaks()
+        if self._outcomes is not None:
+            self._outcomes.on_process_end(now_us)
         if isinstance(self.node, Validator):
             self.node.stop(now_us if self.clock is None else self.clock.peek(now_us))
             self.node.discard()  # the garbage collector is off during a run

@@ -112,6 +112,8 @@ class Cluster(RequestOperations):
         """Whether ``run`` has run the scenario to its end."""
         self.cut_short = False
         """Whether a test time-out or Ctrl-C interrupted an operation."""
+        self.has_failed_liveness = False
+        """Whether the last ``check`` has found a violation of liveness."""
         self.unmet_limits: dict[ExpectMetric, ExpectationLine] = {}
         """The limits that the last ``check`` found unmet, until the run continues."""
         self.failed_invariants = []
@@ -156,10 +158,10 @@ class Cluster(RequestOperations):
         Don't change or keep it: restarts replace it, and so does any operation that has to replay
         the run. On a new cluster, this call uses the first microsecond to start the nodes.
 
-        Under PBFT, its ``log`` maps the sequence numbers above the stable checkpoint to entries.
+        Under PBFT and QBFT, its ``log`` maps the heights above the stable checkpoint to entries.
         Each has the ``view``, the ``phase`` (``empty``, ``pre-prepared``, ``prepared`` or
         ``committed``), the proposal's ``digest``, and the senders of matching ``prepares`` and
-        ``commits``. A new view resets them.
+        ``commits``. A new view resets them. QBFT forgets ``prepares`` once it decides.
         """
         from chainsim.users_protocols.external.replica import ExternalReplica
 
@@ -287,7 +289,8 @@ class Cluster(RequestOperations):
                 f"liveness: {nodes} did not catch up, although no rule withheld a message that was "
                 f"needed for that: {self._stall()}"
             )
-        if any(error.startswith("liveness") for error in errors):
+        self.has_failed_liveness = any(error.startswith("liveness") for error in errors)
+        if self.has_failed_liveness:
             errors.append(verdict.progress_advice(waited_us))
         if errors:
             raise CheckFailed(verdict.failure(result, errors, base), self)
@@ -373,7 +376,9 @@ class Cluster(RequestOperations):
         # test (``is_played``) ends with an automatic one.
         is_own_claim = not (names or self._simulation.measurement.is_played)
         has_progress = deceived or result.chain or any(self.views.values())
-        if is_own_claim and not has_progress and self._recording.base.expect.liveness == "recovers":
+        # A network that has withstood the test's own messages has been tested without any block.
+        is_idle = not (has_progress or self._has_sent_messages)
+        if is_own_claim and is_idle and self._recording.base.expect.liveness == "recovers":
             raise WrongUse(
                 "check() claims progress, but no block was decided: submit a request first, or "
                 'name what to judge, as in check("safety")'

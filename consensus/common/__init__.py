@@ -9,9 +9,11 @@ package provides the rest of a replica. Rule numbers are those of ``consensus/pb
 - ``signatures``: keys, signing, and the checks of signatures and proofs
 - ``protocol_hooks``: the methods that a protocol implements
 - ``states``: the flags of a replica, their transitions, and what each allows
+- ``log``: the entries that tests and variants read as ``replica.log``
 - ``ballot``: vote counting (rules 2 and 32)
 - ``pacing``: flow control for proposals (rule 7)
 - ``future``: the buffer for early messages (rule 32)
+- ``discards``: the kept messages that have left their buffers unhandled
 - ``requests``: admission and forwarding of client requests (rules 3 and 21)
 - ``submitter``: batching of client requests for Raft and external protocols
 - ``execution``: in-order execution of decided batches (rule 6)

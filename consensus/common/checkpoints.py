@@ -42,6 +42,11 @@ class Checkpoints:
         """The quorum of CHECKPOINTs for the low watermark; empty at genesis."""
         return () if self.certified is None else self.certified.proof
 
+    @property
+    def beyond_window(self) -> tuple[Checkpoint, ...]:
+        """The CHECKPOINTs that are kept until the window reaches them."""
+        return tuple(self._ahead.values())
+
     def unstable(self) -> list[tuple[CheckpointState, Checkpoint]]:
         """The states that this replica has signed, but for which it has seen no quorum yet."""
         return [(state, self.own[at]) for at, state in self._states.items() if at in self.own]

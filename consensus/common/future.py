@@ -6,7 +6,7 @@ of a sender for one (type, view, sequence) stays (rule 32). Excess messages are 
 resend them once this replica reports them missing.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Final
 
 from consensus.messages import Message
@@ -24,6 +24,10 @@ class FutureMessages[M: Message]:
 
     def __len__(self) -> int:
         return sum(map(len, self._kept.values()))
+
+    def __iter__(self) -> Iterator[M]:
+        for waiting in self._kept.values():
+            yield from waiting.values()
 
     @property
     def peak(self) -> int:

@@ -8,8 +8,8 @@ from collections.abc import Iterable
 from typing import Any
 
 from consensus.checkpoint_state import CheckpointState
-from consensus.messages import Request
-from consensus.types import NodeId, View
+from consensus.messages import Message, Request
+from consensus.types import NodeId, Sequence, View
 
 
 class ProtocolHooks(ABC):
@@ -29,6 +29,15 @@ class ProtocolHooks(ABC):
     @abstractmethod
     def request_timeout_us(self) -> int:
         """The current time a request may wait before this replica starts a view change."""
+
+    @property
+    @abstractmethod
+    def last_old_height(self) -> Sequence:
+        """The highest sequence number whose proposals and votes are no longer needed."""
+
+    @abstractmethod
+    def kept_messages(self) -> Iterable[Message]:
+        """The messages in the protocol's buffers and ballots, where some wait to be used."""
 
     @abstractmethod
     def propose_soon(self) -> None:

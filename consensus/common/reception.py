@@ -2,10 +2,11 @@
 message, and an observer hears what became of it."""
 
 from abc import ABC, abstractmethod
+from collections.abc import Iterable
 from typing import Final
 
 from consensus.messages import Message
-from consensus.outcomes import OutcomeObserver
+from consensus.outcomes import OutcomeObserver, Reason
 
 
 class Reception(ABC):
@@ -25,6 +26,11 @@ class Reception(ABC):
     @abstractmethod
     def report_outcomes_to(self, observer: OutcomeObserver) -> None:
         """Tell ``observer`` the outcome of each message from now on."""
+
+    def departures(self, kept: Iterable[Message]) -> Iterable[tuple[Message, Reason]]:
+        """Those of the ``kept`` messages that the replica no longer holds, with their outcomes."""
+        del kept
+        return ()
 
     def _screened(self, message: Message) -> Message | None:
         """Call ``before_handling``. Raises ``TypeError`` if it returns another type of value."""

@@ -16,6 +16,7 @@ from consensus.common.back_off import IDLE_INTERVALS
 from consensus.common.catch_up import STATUS
 from consensus.common.checkpoints import Checkpoints
 from consensus.common.core import Core
+from consensus.common.discards import departures
 from consensus.common.execution import Execution
 from consensus.common.membership import Membership
 from consensus.common.reception import Reception
@@ -300,6 +301,9 @@ class Replica(Reception):
 
     def report_outcomes_to(self, observer: OutcomeObserver) -> None:
         self.core.observer = observer
+
+    def departures(self, kept: Iterable[Message]) -> Iterable[tuple[Message, Reason]]:
+        return departures(self.core, kept)
 
     def handle(self, event: Event) -> list[Effect]:
         core = self.core

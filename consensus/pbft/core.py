@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, ClassVar, Final
 from consensus.accountability import sign_guard
 from consensus.checkpoint_state import CheckpointState
 from consensus.common import core as common
-from consensus.messages import Request
+from consensus.messages import Message, Request
 from consensus.pbft.evidence import KINDS
 from consensus.pbft.slot import Slot
 from consensus.records import AcceptedRecord, LogRecord, NewViewRecord, PreparedRecord
@@ -90,6 +90,19 @@ class Core(common.Core):
     @property
     def request_timeout_us(self) -> int:
         return self.timeouts.request_timeout_us
+
+    @property
+    def last_old_height(self) -> Sequence:
+        return self.stable
+
+    def kept_messages(self) -> Iterable[Message]:
+        yield from self.normal.future
+        yield from self.normal.postponed
+        for slot in self.slots.values():
+            yield from slot.prepares.votes.values()
+            yield from slot.commits.votes.values()
+        for entry in self.entrance.entries.values():
+            yield entry.new_view
 
     def propose_soon(self) -> None:
         self.proposer.propose_soon()

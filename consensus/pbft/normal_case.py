@@ -124,6 +124,11 @@ class NormalCase:
         self.core.set_timer(HELD, max(0, due - self.core.clock_us))
         return Reason.AHEAD_OF_CLOCK
 
+    @property
+    def postponed(self) -> tuple[PrePrepare, ...]:
+        """The proposals that wait for the local clock."""
+        return tuple(self._held.values())
+
     def held_timer_fired(self) -> None:
         held, self._held = self._held, {}
         for message in held.values():

@@ -11,6 +11,7 @@ from typing import ClassVar, Final
 from consensus.causes import Cause
 from consensus.common import replica
 from consensus.common.catch_up import STATUS
+from consensus.common.log import LogReader
 from consensus.common.replica import check_parameters
 from consensus.common.requests import Requests
 from consensus.common.self_checks.containers import Bound, LedgerFacts
@@ -33,7 +34,7 @@ from consensus.pbft.catch_up import CatchUp
 from consensus.pbft.core import Core
 from consensus.pbft.current_view import CurrentView
 from consensus.pbft.declaration import PBFT
-from consensus.pbft.log import LogReader
+from consensus.pbft.log import log_entries
 from consensus.pbft.normal_case import HELD, NormalCase
 from consensus.pbft.proposing import BATCH, PACE, Proposer
 from consensus.pbft.recovery import boot
@@ -66,7 +67,7 @@ class Replica(replica.Replica):
     TIMER_NAMES: ClassVar = (*replica.SHARED_TIMERS, "batch", "pace", "held", "request", "new-view")
     VIEW_TIMERS = (REQUEST, NEW_VIEW)
     core: Core
-    log = LogReader()
+    log = LogReader(log_entries)
     """A copy of the entries above the stable checkpoint, by sequence number."""
 
     def __init__(self, environment: Environment) -> None:

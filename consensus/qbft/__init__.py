@@ -48,5 +48,5 @@ state transfer, changes of the validator set, and the guard against signing conf
 
 ``replica`` only routes events to these modules; ``core`` is the state that they share.
 ``invariants`` states what holds between events, and what a boot must restore.
-``overdue`` says when the timer must end the round.
+``overdue`` says when the timer must end the round, and ``log`` shows the phases to tests.
 """

@@ -6,7 +6,7 @@ round. A quorum of COMMITs, also called *seals*, decides the block. Rule numbers
 ``consensus/qbft/README.md``.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from functools import partial
 from typing import Final
 
@@ -14,7 +14,7 @@ from consensus.certificates import final_flaw
 from consensus.common.ballot import Ballot, compare, standing_of
 from consensus.effects import TimerKey
 from consensus.events import Executed
-from consensus.messages import Batch
+from consensus.messages import Batch, Message
 from consensus.outcomes import Reason
 from consensus.qbft.core import Core
 from consensus.qbft.early import EarlyMessages, HeightMessage
@@ -61,6 +61,15 @@ class Agreement:
         if self._decided is not None:
             return Reason.OLD_HEIGHT
         return Reason.OLD_VIEW if message.view < self.core.view else None
+
+    def kept_messages(self) -> Iterator[Message]:
+        """The early messages, the postponed proposal, and the votes of the current height."""
+        yield from self.early.kept
+        if self._held is not None:
+            yield self._held
+        yield from self.current.prepares.votes.values()
+        for ballot in self.current.commits.values():
+            yield from ballot.votes.values()
 
     # -- PROPOSAL (rule 4) --------------------------------------------------------------
 
@@ -183,7 +192,8 @@ class Agreement:
     # -- PREPARE and COMMIT (rules 5 and 6) -----------------------------------------------
 
     def on_vote(self, message: Prepare | Commit) -> Reason:
-        """Count a vote, even for the last decided height, to detect double voting (rule 15)."""
+        """Count a vote. One for the last decided height is stored too, but only to detect double
+        voting (rule 15), so its outcome is that of any message for a decided height."""
         core, height = self.core, self.current
         if message.sequence < core.height:
             if self.passed.height is None:
@@ -194,24 +204,21 @@ class Agreement:
         if message.sequence != height.sequence:
             return Reason.OLD_HEIGHT
         is_current = height is self.current
+        is_late = not is_current or self._decided is not None
         ballot = height.ballot(message)
-        if ballot is None:
-            return Reason.OLD_VIEW if is_current else Reason.OLD_HEIGHT
-        reason = ballot.take(message, core)
+        reason = Reason.OLD_VIEW if ballot is None else ballot.take(message, core)
         if reason is not Reason.ACCEPTED:
-            return reason
+            return Reason.OLD_HEIGHT if is_late else reason
         if is_current:
             reason = standing_of(message, height.accepted_in(message.view))
             core.gossip.relay(message)
-        else:
-            reason = Reason.OLD_HEIGHT
         # A COMMIT without its sender's PREPARE suggests lost messages, which flow control must
         # know.
         is_commit = type(message) is Commit and message.view == height.view
         if is_commit and core.committee.position(message.sender) not in height.prepares.votes:
             core.pacer.lost()
         self.advance()
-        return reason
+        return Reason.OLD_HEIGHT if is_late else reason
 
     def compare(self, shown: tuple[Prepare, ...]) -> None:
         """Report members that voted twice: their PREPARE in a peer's certificate (``shown``)

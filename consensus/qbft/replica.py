@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from consensus.causes import Cause
 from consensus.common import replica
+from consensus.common.log import LogReader
 from consensus.common.requests import FORWARD
 from consensus.common.self_checks.containers import Bound, LedgerFacts
 from consensus.declaration import Declaration
@@ -26,6 +27,7 @@ from consensus.qbft.core import Core
 from consensus.qbft.declaration import QBFT
 from consensus.qbft.empty_rounds import EmptyRounds
 from consensus.qbft.gossip import Gossip
+from consensus.qbft.log import log_entries
 from consensus.qbft.messages import Commit, Prepare, Proposal, RoundChange
 from consensus.qbft.preexecution import IMPORTED, OWN_BLOCK, Preexecution
 from consensus.qbft.proposing import BLOCK, Proposer
@@ -55,6 +57,8 @@ class Replica(replica.Replica):
     )
     VIEW_TIMERS = (ROUND,)
     core: Core
+    log = LogReader(log_entries)
+    """A copy of the entries above the stable checkpoint, by height."""
 
     def __init__(self, environment: Environment) -> None:
         core = self.core = Core(environment)

@@ -49,6 +49,17 @@ class OwnMessages:
             self.by_digest[batch.digest] = batch
 
 
+def _prepared_views(given: Fields) -> list[View]:
+    """The views in which the given fields of a change say that blocks were prepared."""
+    certificates = [part for part in given.get("prepared", ()) if type(part) is PreparedCertificate]
+    views = [certificate.pre_prepare.view for certificate in certificates]
+    if given.get("prepared_view") is not None:
+        views.append(given["prepared_view"])
+    elif vote := first_vote(given.get("prepares")):
+        views.append(vote.view)
+    return views
+
+
 class Defaults:
     """The omitted fields of one sender's messages, at one moment."""
 
@@ -77,6 +88,8 @@ class Defaults:
             "view": self._view + 1 if is_leaving else self._view,
             "sequence": self._executed + 1,
         }
+        if kind in protocol.changes:  # a change leaves the views in which its blocks were prepared
+            fields["view"] = max([fields["view"], *(view + 1 for view in _prepared_views(given))])
         fields |= self._slot_of_parts(given) | given
         if issubclass(kind, Vote):
             return {"digest": self._batch_at(fields["view"], fields["sequence"]).digest} | fields
@@ -205,24 +218,44 @@ class Defaults:
         return getattr(whole, "prepares", ()) or self._prepares(*place)
 
     def _round_change(self, fields: Fields) -> Fields:
-        """Claim the block of the given PREPAREs, or else the one that the sender has prepared."""
+        """Claim the block that the test names, or else the one that the sender has prepared."""
         sequence = fields["sequence"]
-        shown = first_vote(fields.get("prepares")) or self._prepared(sequence, fields["view"])
-        view = fields.setdefault("prepared_view", shown.view if shown else None)
+        shown = first_vote(fields.get("prepares"))
+        view = fields.setdefault(
+            "prepared_view", shown.view if shown else self._claimed_view(fields)
+        )
         if view is None:
             return fields
         batch = fields.get("batch") or self._batch_at(view, sequence)
-        if first_vote(fields.get("prepares")):
-            assert shown is not None
+        if shown is not None:
             fields.setdefault("prepared_digest", shown.digest)
         digest: Any = fields.setdefault("prepared_digest", batch.digest)
         fields.setdefault("batch", self._batch_named(digest) or batch)
         return {"prepares": self._prepares(view, sequence, digest)} | fields
 
+    def _claimed_view(self, fields: Fields) -> View | None:
+        """The round in which a ROUND-CHANGE without PREPAREs claims to have prepared a block."""
+        sequence, view = fields["sequence"], fields["view"]
+        prepared = self._prepared(sequence, view)
+        batch = fields.get("batch")
+        digest = fields.get("prepared_digest") or (batch.digest if batch else b"")
+        if not digest or (prepared is not None and prepared.digest == digest):
+            return None if prepared is None else prepared.view
+        proposals = self._proposals(sequence).values()
+        views = [proposal.view for proposal in proposals if proposal.digest == digest]
+        return max((earlier for earlier in views if earlier < view), default=max(0, view - 1))
+
+    def _stable_proof(self, stable: Sequence | None) -> tuple[Checkpoint, ...]:
+        """The proof of the checkpoint ``stable``; for None, that of the sender's stable one."""
+        states = self._state.full.states_since(self._state.committee.epoch)
+        if stable is None or stable == self._stable:
+            return states[-1].proof if states else ()
+        true = self._archive.at(Checkpoint, stable)[: self._state.committee.quorum]
+        return tuple(sorted(true, key=lambda vote: vote.sender))
+
     def _view_change(self, fields: Fields) -> Fields:
         """Show the stable checkpoint, and the blocks that the sender has prepared above it."""
-        states = self._state.full.states_since(self._state.committee.epoch)
-        proof = fields.setdefault("checkpoints", states[-1].proof if states else ())
+        proof = fields.setdefault("checkpoints", self._stable_proof(fields.get("stable")))
         is_proved = proof and isinstance(proof[0], Checkpoint)
         stable: Any = fields.setdefault("stable", proof[0].sequence if is_proved else 0)
         certificates = []

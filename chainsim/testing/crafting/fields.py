@@ -15,6 +15,12 @@ from scenarios.errors import typo_hint
 
 _OTHER_NAMES: Final = {"round": "view", "height": "sequence", "prepared_round": "prepared_view"}
 """The words of QBFT and of reports -> the names of the fields."""
+_EMPTY_CLAIMS: Final[dict[str, dict[str, object]]] = {
+    "round-change": {"prepared_view": None, "prepared_digest": b"", "prepares": (), "batch": None},
+    "view-change": {"stable": 0, "checkpoints": ()},
+}
+"""Type of message -> the fields that make one claim together, with their values if it claims
+nothing: no prepared block, or no stable checkpoint."""
 
 
 def message_type(name: object, protocol: Declaration) -> type[Message]:
@@ -32,7 +38,7 @@ def message_type(name: object, protocol: Declaration) -> type[Message]:
 
 def read_fields(kind: type[Message], arguments: Mapping[str, Any]) -> dict[str, Any]:
     """Return ``arguments`` under the names of ``kind``'s fields, with messages in place of rows.
-    Raises ``WrongUse``."""
+    An empty claim, such as ``prepares=[]``, is completed. Raises ``WrongUse``."""
     names = [name for name in kind.__struct_fields__ if name != "sender"]
     fields: dict[str, Any] = {}
     for given, value in arguments.items():
@@ -46,7 +52,16 @@ def read_fields(kind: type[Message], arguments: Mapping[str, Any]) -> dict[str, 
         fields[name] = _with_parts(value)
         if name in _SHORT_FORMS and isinstance(fields[name], tuple):
             fields[name] = tuple(map(_SHORT_FORMS[name], fields[name]))
-    return fields
+    return _rest_of_empty_claim(kind, fields) | fields
+
+
+def _rest_of_empty_claim(kind: type[Message], given: Mapping[str, object]) -> dict[str, object]:
+    """Return all fields of an empty claim, if the test has given only empty ones."""
+    empty = _EMPTY_CLAIMS.get(kind.TYPE, {})
+    stated = empty.keys() & given.keys()
+    # No signature covers ``batch``, so removing only that leaves a claim that lacks its block.
+    is_withdrawn = stated - {"batch"} and all(given[name] == empty[name] for name in stated)
+    return empty if is_withdrawn else {}
 
 
 def _with_parts(value: object) -> object:

@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, Protocol
 
+from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.results.storage import run_folder
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted
@@ -19,11 +20,13 @@ from chainsim.testing.errors import WrongUse
 from chainsim.users_protocols.external import hash_seed
 from chainsim.users_protocols.external.child import ChildFailure
 from chainsim.users_protocols.external.commands import exec_flag
+from scenarios.faults.network import Mangle
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 from scenarios.support import shell
 
 if TYPE_CHECKING:
+    from chainsim.results.values.checks import CheckLine
     from chainsim.results.values.summary import ExpectationLine, RunSummary
     from chainsim.simulation.status import Progress
     from scenarios.tables.expect_spec import ExpectMetric
@@ -35,6 +38,8 @@ SETTLING_US: Final = 10_000_000
 left a fault active, the run could otherwise wait for hours for the verdict on liveness."""
 _MISTAKES: Final = (AttributeError, LookupError, NameError, TypeError, WrongUse)
 """The exceptions that show a mistake in the test's own code."""
+_CAUSED_BY_FAULTS: Final = frozenset((Failure.NO_QUORUM, Failure.NO_LEADER, Failure.CLIENT_CUT_OFF))
+"""The categories of stalls that no protocol could avoid."""
 
 
 class Savable(Protocol):
@@ -42,6 +47,7 @@ class Savable(Protocol):
 
     cut_short: bool  # the test was interrupted while the simulation ran
     has_ended: bool  # the test ran the scenario to its end
+    has_failed_liveness: bool  # the test's own check found a violation of liveness
     failed_invariants: list[str]  # the names of the test's own predicates that failed
     unmet_limits: dict[ExpectMetric, ExpectationLine]  # limits on metrics that the test saw missed
 
@@ -103,7 +109,7 @@ def _run_again(cluster: Savable, code: str, *, has_mistake: bool) -> str:
         return f"The run is in {summary.run_dir}, but its replay would judge the limit differently."
     warning = _divergence_warning(cluster, summary)
     command = _replay_command(summary.run_dir, cluster.scenario, code)
-    verdict = _verdict(summary, cluster.failed_invariants, has_mistake=has_mistake)
+    verdict = _verdict(summary, cluster, has_mistake=has_mistake)
     return f"{command}\n{verdict}{warning}"
 
 
@@ -113,7 +119,7 @@ def _replay_command(folder: str | Path, scenario: Scenario, code: str) -> str:
     return f"{variables}python -m chainsim replay {run}{exec_flag(scenario.consensus.protocol)}"
 
 
-def _verdict(summary: RunSummary, failed_invariants: list[str], *, has_mistake: bool) -> str:
+def _verdict(summary: RunSummary, cluster: Savable, *, has_mistake: bool) -> str:
     length = seconds(summary.virtual_time_us)
     head = f"Seed {summary.seed}, {length}, digest {summary.digest[:16]}: "
     # Without quotes, the name of the check `sometimes` would read as the ordinary word.
@@ -121,18 +127,33 @@ def _verdict(summary: RunSummary, failed_invariants: list[str], *, has_mistake: 
     failed = [check for check in summary.checks if not check.ok]
     if has_mistake:  # The test never came to heal its faults, so a stall says nothing.
         failed = [check for check in failed if check.kind != "liveness"]
+    excused = [check for check in failed if _is_stall_under_own_faults(check, cluster)]
+    failed = [check for check in failed if check not in excused]
     broken = [names.get(check.name, check.name) for check in failed]
     broken += [
         expected.title
         for expected in summary.expectations
         if not expected.ok and expected.subject == "metric"
     ]
-    for name in dict.fromkeys(failed_invariants):
+    for name in dict.fromkeys(cluster.failed_invariants):
         broken.append(f"the invariant {name}, which only the test checks")
     otherwise = "an error ended the test early." if has_mistake else "no property is broken."
     verdict = f"breaks {', '.join(broken)}." if broken else otherwise
+    if excused:
+        verdict += " The replay stalls under faults that the test ended without healing."
     stopped = " It was stopped with work left." if summary.ended == "interrupted" else ""
     return head + verdict + stopped
+
+
+def _is_stall_under_own_faults(check: CheckLine, cluster: Savable) -> bool:
+    """Whether a check may have failed only because the saved run goes on for good under faults
+    that the test would have healed later. If the test has asked for the verdict, it stands."""
+    if check.kind != "liveness" or cluster.has_ended or cluster.has_failed_liveness:
+        return False
+    # The check can't see through the filters of ``hold`` or ``drop``, and may blame the protocol.
+    rules = (fault for fault in cluster.scenario.faults if isinstance(fault, Mangle))
+    has_open_rule = any(rule.until is None and rule.length_us() is None for rule in rules)
+    return has_open_rule or _CAUSED_BY_FAULTS.issuperset(check.categories)
 
 
 def _divergence_warning(cluster: Savable, summary: RunSummary) -> str:

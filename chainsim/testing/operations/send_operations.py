@@ -6,6 +6,7 @@
 Each ``send`` injects a fault ``send-message``, so it is part of the scenario that replays the test.
 """
 
+import math
 from collections.abc import Sequence
 from functools import cached_property, partial
 from typing import Any, Final, overload
@@ -21,11 +22,12 @@ from chainsim.testing.errors import WrongUse
 from chainsim.testing.operations.timer_operations import TimerOperations
 from chainsim.testing.stepping.messages import MessageRow, after_handling, message_row
 from consensus.messages import Batch, Message, Proposal, Request, signed
-from consensus.outcomes import Outcome
+from consensus.outcomes import Outcome, Reason
 from nodes.validator import Validator
 from scenarios.errors import did_you_mean
 from scenarios.faults.send_message import SendMessage
 from scenarios.values.client_ids import party_of
+from scenarios.values.units import MILLISECOND_US
 
 OUTSIDER: Final = "outsider"
 """The sender's name for a message from no node of the network."""
@@ -42,6 +44,10 @@ class SendOperations(TimerOperations):
     @cached_property
     def _own_messages(self) -> OwnMessages:
         return OwnMessages()
+
+    @property
+    def _has_sent_messages(self) -> bool:
+        return any(isinstance(fault, SendMessage) for fault in self._recording.faults)
 
     def craft(self, what: Template, /, *, from_: str = "", **fields: Any) -> Any:
         """Make and sign a message as ``send`` does, but return it, to be a part of another."""
@@ -69,8 +75,8 @@ class SendOperations(TimerOperations):
         - ``batch`` takes labels of ``submit``, and a proposal's ``digest`` follows it.
         - ``prepared`` takes ``[[pre_prepare, *prepares], …]``, and ``certificate`` takes COMMITs.
         - A vote is for the proposal of its slot. A view or round change shows what its sender has
-          prepared, or the block of its ``prepares``. A new leader's message builds on the changes
-          so far, however few.
+          prepared, or the block of its ``prepares``: none for ``[]``, unless ``prepared_view`` is
+          given. A new leader's message builds on the changes so far, however few.
         - With ``signature``, the sender doesn't sign, and stays honest. So does the sender of an
           unaltered row. ``from_="outsider"`` has no seat.
 
@@ -99,6 +105,11 @@ class SendOperations(TimerOperations):
         signers = tuple(sorted(writer.signers))
         fault = SendMessage(at=self.now_us + 1, to=receivers, message=recipe, signers=signers)
         rows = self._deliver(fault, message)
+        is_dated_here = isinstance(fields.get("batch"), list | tuple) or (
+            isinstance(what, str) and "batch" not in fields
+        )
+        if is_dated_here and isinstance(message, Proposal):
+            self._require_block_due(message, rows)
         self._build_on(message, rows)
         return rows[0] if isinstance(to, str) else rows
 
@@ -241,12 +252,31 @@ class SendOperations(TimerOperations):
         by_receiver = {row.to: row for row in rows.values()}
         return [by_receiver[node] for node in fault.to]
 
+    def _require_block_due(self, proposal: Proposal, rows: Sequence[MessageRow]) -> None:
+        """Raise ``WrongUse`` if a block was refused for the time that the kit gave it. That is the
+        earliest valid one, so the sender itself would have waited."""
+        lead_us = self._simulation.context.conduct.max_lead_us
+        if lead_us is None or proposal.batch is None:
+            return
+        wait_us = proposal.batch.time_us - lead_us - self.now_us
+        if wait_us > 0 and any(row.reason is Reason.TOO_FAR_AHEAD for row in rows):
+            wait_ms = math.ceil(wait_us / MILLISECOND_US)
+            raise WrongUse(
+                "no block is valid yet, because each must follow its parent by the block interval: "
+                f'call run_for("{wait_ms}ms") first\n'
+                "  to test too-far-ahead, pass a consensus.messages.Batch as `batch`"
+            )
+
     def _build_on(self, message: Message, rows: Sequence[MessageRow]) -> None:
         """Let the defaults of later messages follow one that its receivers have taken."""
         own = self._own_messages
         outcomes = {row.outcome for row in rows}
         is_change = type(message) is self._simulation.context.protocol.changes[0]
-        if isinstance(message, Proposal) and outcomes - {Outcome.REFUSED, Outcome.IGNORED}:
+        if isinstance(message, Proposal) and outcomes & {
+            Outcome.ACCEPTED,
+            Outcome.KEPT,
+            Outcome.UNKNOWN,
+        }:
             own.accepted.setdefault(message.sequence, {})[message.view] = message
         elif is_change and outcomes != {Outcome.REFUSED}:
             own.changes.setdefault(message.slot(), {})[message.sender] = message
@@ -257,6 +287,7 @@ def _check_types(kind: type[Message], given: Fields) -> None:
     expected: dict[str, Any] = {
         **dict.fromkeys(("epoch", "view", "sequence", "stable"), int),
         **dict.fromkeys(("changes", "prepares", "view_changes", "checkpoints"), tuple | bytes),
+        "prepared": tuple,
         "prepared_view": int | None,
         "prepared_digest": bytes,
         "batch": Batch | None,

@@ -24,6 +24,7 @@ _PROGRESS: Final = {
     Outcome.UNKNOWN: 0,
     Outcome.IGNORED: 1,
     Outcome.REFUSED: 1,
+    Outcome.DISCARDED: 1,
     Outcome.KEPT: 2,
     Outcome.ACCEPTED: 3,
 }
@@ -44,12 +45,12 @@ class MessageRow(NamedTuple):
     message: Any
     """The protocol's message as it was sent, with the fields of its type."""
     outcome: Outcome = Outcome.UNKNOWN
-    """``accepted``, ``kept``, ``ignored``, ``refused`` or ``unknown``."""
+    """``accepted``, ``kept``, ``discarded``, ``ignored``, ``refused`` or ``unknown``."""
     reason: Reason = Reason.NOT_HANDLED
     kept_for: Reason | None = None
     """The reason for which the receiver first kept the message, if it did."""
     handled_us: int | None = None
-    """When the receiver last handled the message; None until it has."""
+    """When the receiver last handled or discarded the message; None until it has."""
 
     # An unknown attribute raises an error with a hint. This is hidden from type checkers, for which
     # a ``__getattr__`` would make every attribute name valid.

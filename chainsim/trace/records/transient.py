@@ -186,7 +186,7 @@ class MessageHandled(Record, frozen=True, tag="message-handled"):
     flight: int
     reason: Reason
     is_resumed: bool
-    """Whether the node has returned to a message that it had kept."""
+    """Whether the node has returned to a message that it had kept, or has discarded it."""
 
 
 class Handled(Record, frozen=True, tag="handled"):

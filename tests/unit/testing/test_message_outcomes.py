@@ -5,9 +5,12 @@ from msgspec.structs import replace
 
 from chainsim import ScenarioWarning
 from chainsim.testing import Cluster, MessageRow, WrongUse, cluster
+from consensus.outcomes import Reason
+from consensus.parameters import DEFAULT_LIMITS
 from consensus.pbft.replica import Replica as Pbft
 from consensus.qbft.replica import Replica as Qbft
 from consensus.raft.replica import Replica as Raft
+from scenarios.syntax.descriptions import descriptions
 
 pytestmark = pytest.mark.slow
 
@@ -56,6 +59,66 @@ def test_a_links_duplicate_does_not_hide_that_the_message_was_accepted():
     c.settle()
     c.run_for("50ms")
     assert {row.reason for row in rows(c, "commit", "r1")} == {"accepted"}
+
+
+def decide(c: Cluster, blocks: int) -> None:
+    for _ in range(blocks):
+        c.submit(f"at {c.now_us}")
+        c.settle()
+
+
+def latest(c: Cluster, sent: MessageRow) -> MessageRow:
+    return next(row for row in c.messages if (row.at_us, row.message) == (sent.at_us, sent.message))
+
+
+@pytest.mark.parametrize("kind", ["proposal", "prepare", "commit", "round-change"])
+def test_each_message_for_a_height_that_qbft_has_decided_is_old(kind):
+    c = cluster(protocol="qbft")
+    decide(c, 1)
+    c.run_for("50ms")
+    for fields in {}, {"round": 3}, {"signature": b"x"}:
+        assert c.send(kind, from_="r0", to="r1", height=1, **fields).reason == "old-height"
+
+
+def test_the_description_of_the_window_has_its_true_limits():
+    ahead = DEFAULT_LIMITS.heights_ahead
+    assert f"({ahead})" in descriptions(Reason)["OUTSIDE_WINDOW"]
+    for protocol in "pbft", "qbft":
+        c = cluster(protocol=protocol)
+        last = 1 + ahead if protocol == "qbft" else 2 * c.scenario.consensus.window
+        sent = [c.send("commit", from_="r3", to="r0", height=n) for n in (last, last + 1)]
+        assert [row.reason for row in sent] == ["future-height", "outside-window"]
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_a_kept_message_is_discarded_when_its_receiver_crashes(protocol):
+    c = cluster(protocol=protocol, messages=True)
+    sent = c.send("commit", from_="r3", to="r0", view=2)
+    c.run_for("50ms")
+    assert latest(c, sent).outcome == "kept"
+    c.restart("r0")
+    row = latest(c, sent)
+    assert (row.outcome, row.reason) == ("discarded", "receiver-stopped")
+    assert row.kept_for == "future-view"
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_a_vote_without_a_proposal_is_discarded_with_its_view(protocol):
+    c = cluster(protocol=protocol, messages=True)
+    c.drop("pre-prepare", view=0)
+    c.submit("a")
+    sent = c.send("commit", from_="r3", to="r2")
+    c.run_until("final")
+    assert (sent.reason, latest(c, sent).reason) == ("awaits-proposal", "view-passed")
+
+
+def test_a_qbft_vote_of_a_round_that_never_came_is_discarded_with_its_height():
+    c = cluster(protocol="qbft", messages=True)
+    sent = c.send("commit", from_="r3", to="r0", height=2, round=10)
+    decide(c, 1)
+    assert latest(c, sent).outcome == "kept"
+    decide(c, 1)
+    assert latest(c, sent).reason == "height-passed"
 
 
 class DropsRequests:

@@ -194,7 +194,7 @@ def test_money_adds_up_at_a_receiver_that_fetches_the_state_of_faulty_senders():
     [
         (lambda c: {}, "accepted"),
         (lambda c: {"prepares": votes(c, "r0", "r2", "r3")}, "accepted"),
-        (lambda c: {"prepares": []}, "too-few-votes"),
+        (lambda c: {"prepares": [], "prepared_view": 0}, "too-few-votes"),
         (lambda c: {"prepares": votes(c, "r0", "r2")}, "too-few-votes"),
         (lambda c: {"prepares": votes(c, "r0", "r2", "r2")}, "duplicate-vote"),
         (lambda c: {"prepares": votes(c, "r0", "r2", "outsider")}, "non-member-vote"),
@@ -206,7 +206,10 @@ def test_money_adds_up_at_a_receiver_that_fetches_the_state_of_faulty_senders():
             lambda c: {"prepares": votes(c, "r0", "r2") + votes(c, "r3", signature=b"")},
             "badly-signed-vote",
         ),
-        (lambda c: {"prepares": votes(c, "r0", "r2", "r3", round=1)}, "wrong-prepared-view"),
+        (
+            lambda c: {"prepares": votes(c, "r0", "r2", "r3", round=1), "round": 1},
+            "wrong-prepared-view",
+        ),
         (lambda c: {"prepared_digest": OTHER}, "wrong-digest"),
     ],
 )
@@ -371,3 +374,76 @@ def test_a_part_that_would_make_the_receiver_faulty_is_refused():
 def test_raft_is_refused():
     with pytest.raises(WrongUse, match="only the messages of PBFT"):
         cluster(3, protocol="raft").send("vote", from_="r2", to="r1")
+
+
+# Omitted fields follow the given ones
+
+
+@pytest.mark.parametrize("empty", [{"prepares": []}, {"prepared_view": None}])
+@pytest.mark.parametrize("is_altered", [False, True])
+def test_a_prepared_sender_can_claim_that_nothing_is_prepared(empty, is_altered):
+    c = prepared("qbft")
+    what = c.craft("round-change", from_="r3") if is_altered else "round-change"
+    row = c.send(what, from_="r3", to="r1", **empty)
+    assert (row.reason, row.message.prepared_view) == ("accepted", None)
+
+
+def test_a_claim_that_is_stated_without_its_proof_stays():
+    c = prepared("qbft")
+    reasons = [
+        c.send("round-change", from_="r3", to="r1", **fields).reason
+        for fields in ({"prepared_view": 0, "prepares": []}, {"batch": None})
+    ]
+    assert reasons == ["too-few-votes", "missing-block"]
+
+
+def test_a_round_change_that_names_a_block_claims_it_with_the_true_prepares():
+    c = proposed("qbft")
+    digest = c.replica("r3").log[1].digest
+    row = c.send("round-change", from_="r3", to="r1", prepared_digest=digest)
+    assert (row.reason, row.message.prepared_view) == ("accepted", 0)
+    assert c.craft("round-change", from_="r3", prepared_view=2).view == 3
+
+
+def test_a_view_changes_proof_follows_its_stable_checkpoint():
+    c = cluster()
+    for number in range(8):
+        c.submit(f"{number}")
+        c.settle()
+    c.run_for("100ms")
+    for receiver, stable in ("r0", 0), ("r1", 4), ("r2", 8):
+        row = c.send("view-change", from_="r3", to=receiver, stable=stable)
+        assert row.reason == "accepted"
+        assert {vote.sequence for vote in row.message.checkpoints} == {stable} - {0}
+
+
+def test_a_proposal_before_the_block_period_says_how_long_to_wait():
+    def besu():
+        return cluster(protocol="besu", settings={"consensus.block_interval": "30s"})
+
+    with pytest.raises(WrongUse, match="no block is valid yet") as error:
+        besu().send("proposal", from_="r0", to="r1")
+    c = besu()
+    c.run_for(str(error.value).split('"')[1])
+    assert c.send("proposal", from_="r0", to="r1").reason == "accepted"
+
+
+@both
+@pytest.mark.parametrize("senders", [["r3"], ["r2", "r3"]])
+def test_a_test_that_only_sends_passes_a_bare_check(protocol, senders):
+    c = cluster(protocol=protocol)
+    for sender in senders:
+        c.send("commit", from_=sender, to="r1")
+    assert not c.check().chain
+
+
+@both
+def test_the_log_shows_each_phase_of_a_height(protocol):
+    c = proposed(protocol)
+    phases = [c.replica("r1").log[1].phase]
+    for kind in "prepare", "commit":
+        for sender in "r2", "r3":
+            c.send(kind, from_=sender, to="r1")
+        phases.append(c.replica("r1").log[1].phase)
+    assert phases == ["pre-prepared", "prepared", "committed"]
+    assert c.replica("r1").log[1].commits == ("r1", "r2", "r3")

@@ -7,7 +7,7 @@ import pytest
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import run_timed
 from chainsim.runs.replay import Comparison
-from chainsim.testing import cluster
+from chainsim.testing import CheckFailed, cluster
 from chainsim.testing.failure_reports import kept_runs
 from chainsim.trace.recorder import Recorder
 
@@ -69,8 +69,25 @@ def test_mistake_in_a_test_during_a_partition_is_no_violation_of_liveness(
     kit.partition(["r0", "r1"], ["r2", "r3"])
     kit.submit("a")
     kit.run_for("5s")
-    assert "breaks liveness" in kept_runs.kept(kit, AssertionError())
+    assert "liveness" not in kept_runs.kept(kit, AssertionError())
     assert "liveness" not in kept_runs.kept(kit, AttributeError())
+    with pytest.raises(CheckFailed) as failure:
+        kit.check()
+    assert "breaks liveness" in kept_runs.kept(kit, failure.value)
+
+
+@pytest.mark.parametrize("held", ["prepare", "reply"])
+def test_assertion_that_fails_during_a_hold_is_no_violation_of_liveness(
+    held: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    kit = cluster(protocol="qbft")
+    kit.hold(held)
+    kit.submit("a")
+    kit.run_for("80ms")
+    assert kept_runs.kept(kit, AssertionError()).endswith(
+        "no property is broken. The replay stalls under faults that the test ended without healing."
+    )
 
 
 def test_condition_without_parameters_ends_the_wait() -> None:
