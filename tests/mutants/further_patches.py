@@ -9,6 +9,7 @@ from consensus import certificates
 from consensus.accountability import evidence
 from consensus.accountability.evidence import Misbehaviour, Rules, Verdict
 from consensus.common import core as common_core
+from consensus.common import signatures
 from consensus.common.checkpoints import Checkpoints
 from consensus.common.membership import Membership
 from consensus.common.requests import Requests
@@ -262,7 +263,7 @@ def stable_at_weak_and_believed() -> Patch:
             for vote in proof
         )
 
-    modules = (certificates, common_core, evidence)
+    modules = (certificates, signatures, evidence)
     believed = [(module, "stable_proof_flaw", as_flaw(valid)) for module in modules]
 
     @contextmanager

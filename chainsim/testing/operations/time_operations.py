@@ -48,6 +48,8 @@ class TimeOperations(Readings, ABC):
     # ``Cluster`` sets these attributes, and implements the abstract methods.
     has_ended: bool
     """Whether ``run`` has taken the scenario to its end."""
+    has_failed_liveness: bool
+    """Whether the last ``check`` has found a violation of liveness."""
     cut_short: bool
     """Whether a time-out or an interrupt has stopped the simulation."""
     unmet_limits: dict[ExpectMetric, ExpectationLine]
