@@ -246,12 +246,16 @@ class Collector:
 
     def _sending_of(self, record: MessageMoved, message: Message) -> Sending | None:
         """Find the send that put a message on the network. A validator and its second copy, its
-        twin, have one name, so one send may go to both."""
+        twin, have one name, so one send may go to both. Each gets an item with its own fate."""
         receiver = original_of(record.peer)
         leaving = self._leaving[record.node, receiver]
-        sending = _find(leaving, message, UNSENT)
-        if sending is None and receiver != record.peer:
-            return _find(leaving, message)
+        if sending := _find(leaving, message, UNSENT):
+            sending[1].peer = record.peer
+        elif receiver != record.peer and (sending := _find(leaving, message)):
+            step, first = sending
+            place = next(place for place, item in enumerate(step.effects) if item is first)
+            step.effects.insert(place + 1, replace(first, peer=record.peer))
+            return step, step.effects[place + 1]
         return sending
 
 

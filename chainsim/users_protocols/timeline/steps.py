@@ -77,7 +77,7 @@ class Item(Struct, omit_defaults=True):
     tokens: tuple[str, ...] = ()
     """The tokens, or the digests of batches, that it contains or decides."""
     digest: str = ""
-    """An external protocol's own digest of a decision."""
+    """The digest of a milestone, or an external protocol's own digest of a decision."""
     name: str = ""
     """The name of a timer, or the key of a claim."""
     after_us: int = 0
@@ -249,8 +249,9 @@ def items_of_effect(effect: do.Effect) -> Iterator[Item]:
             yield Item("decide", _text(digest), index=sequence, tokens=(_text(digest),))
         case do.Milestone(event, view, sequence) if event == LEADER_ELECTED:
             yield Item("elected", f"term={view}", index=sequence, term=view)
-        case do.Milestone(event, _, sequence):
-            yield Item(event, _format_fields(effect, "event", "sequence"), index=sequence)
+        case do.Milestone(event, view, sequence, digest):
+            text = _format_fields(effect, "event", "sequence")
+            yield Item(event, text, index=sequence, term=view, digest=_text(digest))
 
 
 def claimed_value(claim: do.Claim) -> str:

@@ -54,7 +54,7 @@ class View:
       fault.
     - ``✗``: The violating event, and the earlier decision or claim that it contradicts. A check
       sees an event's responses only after its work and disk sync, so it may name a later time, and
-      events behind one sync may be marked together. A failure that no event causes, such as a
+      events that it sees at once are marked together. A failure that no event causes, such as a
       missed deadline, has a line of its own.
     - ``v1'``: The second copy of a Byzantine validator that runs twice (Twins).
     - ``→``: The validator's responses in the order in which it returned them, or its note or

@@ -5,9 +5,14 @@ reports a violation at the time of the trace record that it judged. So the viola
 that the node took at that time, or whose effects were traced then.
 """
 
+from typing import Final
+
 from chainsim.results.values.summary import ClaimLine, FirstViolation, RunSummary
 from chainsim.users_protocols.timeline.steps import Item, Timeline, TimelineStep
 from consensus.claims import QUORUM_RULES
+
+_DISPUTED: Final = {"one-leader-per-term": "elected", "one-prepared-digest": "prepared"}
+"""The outcome that a check compares among the nodes, unless that is a decision."""
 
 
 def honest_steps(steps: list[TimelineStep], summary: RunSummary | None) -> list[TimelineStep]:
@@ -46,8 +51,8 @@ def violating_steps(timeline: Timeline, summary: RunSummary | None) -> list[Time
 
 
 def _rival_outcomes(steps: list[TimelineStep], violation: FirstViolation) -> list[TimelineStep]:
-    """The node's last election or decision that contradicts another, preceded by that other."""
-    what = "elected" if violation.check == "one-leader-per-term" else "decide"
+    """The node's last outcome, such as a decision, that contradicts another; that one first."""
+    what = _DISPUTED.get(violation.check, "decide")
     outcomes = [
         (step, item)
         for step in steps
@@ -62,7 +67,8 @@ def _rival_outcomes(steps: list[TimelineStep], violation: FirstViolation) -> lis
             if what == "elected":
                 contradicts = outcome.term == item.term and rival.lane != step.lane
             else:
-                contradicts = _decisions_conflict(outcome, item)
+                is_comparable = what == "decide" or outcome.term == item.term
+                contradicts = is_comparable and _decisions_conflict(outcome, item)
             if contradicts:
                 return [step] if rival is step else [rival, step]
     return []
@@ -71,8 +77,9 @@ def _rival_outcomes(steps: list[TimelineStep], violation: FirstViolation) -> lis
 def _at_that_time(steps: list[TimelineStep], violation: FirstViolation) -> list[TimelineStep]:
     """The node's steps that were taken or traced at the time of the violation.
 
-    One disk sync can release the effects of several steps. Those that do something new are
-    preferred then, and among them those that concern the violation's index.
+    There may be several, as when one disk sync releases the effects of many steps. Then a step
+    that only repeats earlier messages is left out. If some waited for this time with an effect on
+    the violation's index, only those remain.
     """
     found, novel = [], []
     done: set[tuple[str, str, int, str]] = set()
@@ -81,11 +88,15 @@ def _at_that_time(steps: list[TimelineStep], violation: FirstViolation) -> list[
         times_us = step.at_us, *step.traced_us, *(item.synced_us for item in step.effects)
         if violation.at_us in times_us:
             found.append(step)
-            if not actions <= done:
+            # A step without actions counts, since doing nothing can be the fault. A sync doesn't.
+            if actions - done or not (actions or step.has("synced")):
                 novel.append(step)
         done |= actions
     about_index = [
-        step for step in novel if any(item.index == violation.height > 0 for item in step.effects)
+        step
+        for step in novel
+        if step.at_us < violation.at_us
+        if any(item.index == violation.height > 0 for item in step.effects)
     ]
     return about_index or novel or [step for step in found if step.effects] or found[-1:]
 

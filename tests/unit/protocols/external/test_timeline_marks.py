@@ -8,6 +8,7 @@ import pytest
 from chainsim.explore.mutants import planted
 from chainsim.results.values.summary import FirstViolation
 from chainsim.runs.replay import replay
+from chainsim.testing import cluster
 from chainsim.users_protocols.timeline import view
 from chainsim.users_protocols.timeline.collector import Collector
 from chainsim.users_protocols.timeline.steps import Item, Timeline, TimelineStep
@@ -62,6 +63,28 @@ def test_a_step_that_only_resends_is_not_marked_beside_one_that_does_something_n
     new.effects.append(Item("send", kind="round-change", index=3))
     assert marked_numbers(first, resend, new) == [3]
     assert marked_numbers(first, resend) == [2]
+
+
+def test_a_timer_that_did_nothing_is_marked_beside_another_of_the_same_microsecond():
+    ignored, other = TimelineStep(1, 9, "a", Item("timer")), step(2, 3)
+    other.at_us = 9
+    assert marked_numbers(ignored, other) == [1, 2]
+
+
+def test_both_sides_of_a_fork_by_twins_are_marked_and_each_copy_has_its_own_fate(tmp_path):
+    c = cluster()
+    leader, backup = c.twin("r0"), c.twin("r1")
+    c.partition(["r0", "r1", "r2"], [leader, backup, "r3"])
+    c.submit("a", via="r0")
+    c.submit("b", via=leader)
+    c.run_for("200ms")
+    assert c.result().fork.culprits == ("r0", "r1")
+    collector = Collector()
+    summary = replay(c.scenario, tmp_path, listen=collector.listen).summary
+    marked = {step.lane: step for step in violating_steps(collector.timeline, summary)}
+    assert marked.keys() == {"r2", "r3"}
+    is_lost = {item.peer: bool(item.fate) for item in marked["r2"].effects if item.peer}
+    assert is_lost == {"r0": False, "r0'": True, "r1": False, "r1'": True, "r3": True}
 
 
 @pytest.mark.parametrize(
