@@ -16,6 +16,7 @@ from consensus.errors import ConfigurationError
 from nodes.ledger.contracts.contract import Contract
 from nodes.ledger.contracts.program import (
     ContractProgram,
+    argument_fields,
     arguments_type,
     marked_methods,
     setting_types,
@@ -187,7 +188,7 @@ def _typed_arguments(
     if method not in (known := list(marked_methods(kind, "call"))):
         hint = typo_hint(method, known) or f"; it has {', '.join(known)}"
         raise VerbError("call", f"{id_} has no call {quoted(method)}{hint}")
-    fields = msgspec.structs.fields(arguments_type(kind, method))
+    fields = argument_fields(kind, method)
     types = {field.name: field.type for field in fields}
     required = [field.name for field in fields if field.required]
     try:

@@ -7,12 +7,10 @@ begins with those of the scenario. All odds are in percent.
 from collections.abc import Iterable
 from typing import Final
 
-import msgspec
-
 from chainsim.explore.calls.moves import Call
 from chainsim.explore.calls.results import MethodCounts
 from chainsim.explore.calls.values import Values, drawing_of, has_neighbours
-from nodes.ledger.contracts.program import ContractProgram, arguments_type
+from nodes.ledger.contracts.program import ContractProgram, argument_fields
 from nodes.ledger.values.codes import E_CONTRACT, OK
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import MINISTRY
@@ -28,7 +26,7 @@ class Method:
         self.contract: Final = program.id
         self.name: Final = name
         self.counts: Final = MethodCounts()
-        fields = msgspec.structs.fields(arguments_type(program.kind, name))
+        fields = argument_fields(program.kind, name)
         self._drawings: Final = {field.name: drawing_of(field.type) for field in fields}
         self._optional: Final = {field.name for field in fields if not field.required}
         self._varied_freely: Final = {field.name for field in fields if has_neighbours(field.type)}
