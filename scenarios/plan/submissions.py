@@ -34,7 +34,7 @@ from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.tables.genesis_spec import plain_role
 from scenarios.workload.auction import Auction
-from scenarios.workload.base import Submission, Workload
+from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.script import Script
 from scenarios.workload.verbs import Verbs
 
@@ -44,11 +44,7 @@ _AT: Final = attrgetter("at_us")
 def submissions(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Submission]:
     """Yield all planned submissions in time order. Those of the same time are sorted by
     ``phase_of``, which puts a day's opening first, and then by workload."""
-    markets: dict[int, object] = {}
-    plans = [
-        workload_submissions(scenario, genesis, keys, index, markets)
-        for index in range(len(scenario.workload))
-    ]
+    plans = workload_plans(scenario, genesis, keys)
     validators = genesis.committee.ids
     for index, workload in enumerate(scenario.workload):
         if isinstance(workload, Script | Verbs):
@@ -79,18 +75,32 @@ def price_days(steps: Iterable[Submission]) -> dict[DvpPropose, datetime.date]:
     return days
 
 
+def workload_plans(scenario: Scenario, genesis: Genesis, keys: Keys) -> list[Iterator[Submission]]:
+    """The submissions of each workload. A workload is planned only when they are read."""
+    shared = context_of(scenario, genesis, keys)
+    return [
+        workload_submissions(scenario, genesis, keys, index, shared)
+        for index in range(len(scenario.workload))
+    ]
+
+
 def workload_submissions(
     scenario: Scenario,
     genesis: Genesis,
     keys: Keys,
     index: int,
-    markets: dict[int, object] | None = None,
+    shared: Context | None = None,
 ) -> Iterator[Submission]:
     """Yield the submissions of the workload at ``index``, in time order. The workloads of one plan
-    share their ``Context.markets``."""
+    have the markets and the fixings of the context ``shared`` in common."""
     context = context_of(scenario, genesis, keys, index)
-    if markets is not None:
-        context = msgspec.structs.replace(context, markets=markets)
+    if shared is not None:
+        context = msgspec.structs.replace(
+            context,
+            markets=shared.markets,
+            generated_fixings=shared.generated_fixings,
+            fixing_plans=shared.fixing_plans,
+        )
     workload = scenario.workload[index]
     usual, name = workload.ordering(context), workload_name(scenario.workload, index)
     is_scripted = isinstance(workload, Script)

@@ -88,7 +88,7 @@ class Prices(
     """The file's name, for messages. The loader fills it in."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        return iter(planned_fixings(context, self)[0])
+        return iter(planned_fixings(context, self).submissions)
 
     def standing_rates(self, context: Context) -> Iterator[Submission]:
         if self.series in context.genesis.currencies:
@@ -115,7 +115,7 @@ class Prices(
             yield ScenarioError(error.field, str(error))
             return
         # One cause tends to affect many days, so only the first error is reported.
-        for verb, refusal in planned_fixings(context, self)[1][:1]:
+        for verb, refusal in planned_fixings(context, self).refusals[:1]:
             assert verb.at is not None
             day = self._source_date(context, surroundings_of(context).date_at(verb.at))
             yield ScenarioError("", f"{self._name} gives `{verb}` for {day}: {refusal}")

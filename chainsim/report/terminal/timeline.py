@@ -19,7 +19,7 @@ from scenarios.faults.base import STAGE_ENDED, LineFault, several
 from scenarios.faults.network import Partition
 from scenarios.faults.windows import Window, active_windows
 from scenarios.market.genesis import make_genesis
-from scenarios.plan.submissions import workload_submissions
+from scenarios.plan.submissions import workload_plans
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.syntax.toml_writer import to_document
@@ -70,12 +70,11 @@ def workload_rows(scenario: Scenario) -> Iterator[Load]:
     kinds = [str(workload.__struct_config__.tag) for workload in scenario.workload]
     auctions = kinds.count("auction")
     rows: dict[tuple[str, int], list[int]] = {}
+    plans = workload_plans(scenario, genesis, keys)
     for index, kind in enumerate(kinds):
         is_shared = kind == "auction" and auctions > MAX_DETAILED_AUCTIONS
         row = rows.setdefault((f"{auctions} auctions", 0) if is_shared else (kind, index), [])
-        row += (
-            submission.at_us for submission in workload_submissions(scenario, genesis, keys, index)
-        )
+        row += (submission.at_us for submission in plans[index])
     for (label, _), times in rows.items():
         if times:
             yield Load(label, tuple(sorted(times)), plural(len(times), "transaction"))

@@ -49,7 +49,7 @@ from scenarios.market.genesis_merge import merged_genesis
 from scenarios.places.sites import without_lost_entry_nodes
 from scenarios.plan.later_settings import retuned_scenarios
 from scenarios.plan.order import phase_of
-from scenarios.plan.submissions import workload_submissions
+from scenarios.plan.submissions import workload_plans
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.syntax.party_names import distinct_names
@@ -237,9 +237,10 @@ class AttackedMarket:
 
     def _planned(self, scenario: Scenario) -> Iterator[Submission]:
         """Yield the scenario's steps, except those of workloads that generate steady load."""
-        for index, workload in enumerate(scenario.workload):
+        plans = workload_plans(scenario, self.genesis, self._keys)
+        for workload, plan in zip(scenario.workload, plans, strict=True):
             if not isinstance(workload, Steady):
-                yield from workload_submissions(scenario, self.genesis, self._keys, index)
+                yield from plan
 
     def changes_validators(self, step: Submission) -> bool:
         """Whether a planned step may change the validator set."""

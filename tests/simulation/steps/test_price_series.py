@@ -1,5 +1,6 @@
 """The workload ``prices``, which must do what the equivalent steps with ``fix`` do."""
 
+from collections import Counter
 from datetime import date, timedelta
 from decimal import Decimal
 
@@ -13,6 +14,7 @@ from scenarios.loader import load_text, resolved_toml
 from scenarios.plan.order import body_of
 from scenarios.plan.submissions import plan_of
 from scenarios.support.rng import Stream
+from scenarios.verbs.planner import Planner
 from tests.cases import sized
 from tests.simulation.steps.quoted_market import DAILY_GOLD, DAYS, fix, issue, market, sale
 
@@ -64,6 +66,25 @@ def test_a_change_that_the_ledger_would_round_away_is_not_sent():
 def test_relative_values_start_from_the_scenarios_own(series, as_, expected):
     planned = fixings(DAYS, prices(series, relative=True, **{"as": as_}))
     assert [text for _, text in planned] == [f"fix {series} {quote}" for quote in expected]
+
+
+def test_a_plan_handles_each_fixing_once_however_many_series_are_replayed(monkeypatch):
+    rates = prices("EUR", **{"as": "per_usd"})
+    scenario = load(market(workload=(DAYS, prices("GOLD"), prices("BOND"), rates)))
+    handled = []
+
+    def counted(method):
+        def call(planner, verb, *others):
+            handled.append(verb)
+            return method(planner, verb, *others)
+
+        return call
+
+    monkeypatch.setattr(Planner, "plan", counted(Planner.plan))
+    monkeypatch.setattr(Planner, "note_fixing", counted(Planner.note_fixing))
+    planned = [step.verb.spec for step in plan_of(scenario) if step.verb]
+    assert {verb.fix for verb in planned} == {"GOLD", "BOND", "EUR"}
+    assert Counter(handled) == Counter(planned)
 
 
 def test_debt_is_not_fixed_from_its_maturity_on():
