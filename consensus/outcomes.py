@@ -63,7 +63,7 @@ class Reason(_CheckedName):
     FUTURE_VIEW = "future-view", Outcome.KEPT
     """Its view has not begun."""
     FUTURE_HEIGHT = "future-height", Outcome.KEPT
-    """Its height is not open yet."""
+    """Its height is not open yet. Each sender's highest CHECKPOINT is kept, however far ahead."""
     FUTURE_EPOCH = "future-epoch", Outcome.KEPT
     """It is of the next epoch."""
     AHEAD_OF_CLOCK = "ahead-of-clock", Outcome.KEPT
@@ -80,7 +80,7 @@ class Reason(_CheckedName):
     EPOCH_PASSED = "epoch-passed", Outcome.DISCARDED
     """Its epoch ended."""
     EVICTED = "evicted", Outcome.DISCARDED
-    """It was removed sooner, as for a later one."""
+    """It was removed sooner, as a CHECKPOINT is for its sender's higher one."""
     RECEIVER_STOPPED = "receiver-stopped", Outcome.DISCARDED
     """The receiver crashed or restarted."""
 
@@ -119,7 +119,8 @@ class Reason(_CheckedName):
     """Its type, a number, a size or an attachment is not allowed."""
     OUTSIDE_WINDOW = "outside-window", Outcome.REFUSED
     """It is over one epoch ahead, over ``consensus.limits.heights_ahead`` (4) past QBFT's open
-    height, or over twice ``consensus.window`` past PBFT's stable checkpoint."""
+    height, or over twice ``consensus.window`` past PBFT's stable checkpoint. A ``certified-batch``
+    has its own limit, and a CHECKPOINT has none."""
     BUFFER_FULL = "buffer-full", Outcome.REFUSED
     """Its sender has too many early messages."""
     RATE_LIMITED = "rate-limited", Outcome.REFUSED

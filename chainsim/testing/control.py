@@ -114,6 +114,8 @@ class Cluster(RequestOperations):
         """Whether a test time-out or Ctrl-C interrupted an operation."""
         self.has_failed_liveness = False
         """Whether the last ``check`` has found a violation of liveness."""
+        self.has_deceived_client = False
+        """Whether the last ``check`` has failed because a client believed a false result."""
         self.unmet_limits: dict[ExpectMetric, ExpectationLine] = {}
         """The limits that the last ``check`` found unmet, until the run continues."""
         self.failed_invariants = []
@@ -289,9 +291,13 @@ class Cluster(RequestOperations):
                 f"liveness: {nodes} did not catch up, although no rule withheld a message that was "
                 f"needed for that: {self._stall()}"
             )
+        self.has_deceived_client = bool(false_results) and not deceived
         self.has_failed_liveness = any(error.startswith("liveness") for error in errors)
         if self.has_failed_liveness:
-            errors.append(verdict.progress_advice(waited_us))
+            # A broken rule, such as an ignored timer, is not the effect of any fault.
+            has_stalled = bool(wait.unserved or wait.stuck) or verdict.has_stall(result)
+            may_be_meant = has_stalled and verdict.has_open_fault(self._simulation, self.records)
+            errors += verdict.progress_notes(waited_us, may_be_meant=may_be_meant)
         if errors:
             raise CheckFailed(verdict.failure(result, errors, base), self)
         self._require_tested(names, result, deceived=deceived)

@@ -356,10 +356,13 @@ class NormalCase:
         if message.sequence > core.high + core.parameters.window:
             return Reason.OUTSIDE_WINDOW
         if self.future.is_full(message.sender):
-            return Reason.BUFFER_FULL
-        if not core.may_keep(message):
+            known = self.future.known(message)
+            if known is None:
+                return Reason.BUFFER_FULL
+        elif core.may_keep(message):
+            known = self.future.add(message)
+        else:
             return core.why_uncounted(message)
-        known = self.future.add(message)
         if known is not None:
             return Reason.DUPLICATE if known.digest == message.digest else Reason.CONFLICTING
         return Reason.FUTURE_VIEW if later_view else Reason.FUTURE_HEIGHT

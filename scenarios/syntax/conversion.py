@@ -187,8 +187,8 @@ class Converter:
             return self._convert_mapping(type_.value_type, value, path)
         if isinstance(type_, inspect.DateType) and isinstance(value, str):
             value = date_of(value)
-        if isinstance(type_, inspect.StrType) and (unit := remedies.for_bare_number(path, value)):
-            return self.reject(path, f"expected a string, got {toml_type_name(value)}{unit}")
+        if isinstance(type_, inspect.StrType) and (hint := remedies.for_bare_value(path, value)):
+            return self.reject(path, f"expected a string, got {toml_type_name(value)}{hint}")
         problem = _scalar_problem(type_, value)
         if problem:
             return self.reject(path, problem)
@@ -205,7 +205,7 @@ class Converter:
             )
         if "x-file" in schema and type(value) in (int, bool, Decimal):
             forms = f"{wanted(type_.type)}, or the name of a data file"
-            remedy = remedies.for_bare_number(path, value)
+            remedy = remedies.for_bare_value(path, value)
             return self.reject(path, f"expected {forms}, got {toml_type_name(value)}{remedy}")
         words = schema.get("description")
         if words is None or not isinstance(value, str):

@@ -178,12 +178,16 @@ def for_string(value: Any) -> str:
     """Say how to write ``value`` as a string."""
     if isinstance(value, list):
         return "; give one value, without brackets"
-    return "" if isinstance(value, dict) else f'; put it in quotes: "{quoted(value)}"'
+    # A field of text is no switch, so "true" would be as wrong as true.
+    return "" if isinstance(value, dict | bool) else f'; put it in quotes: "{quoted(value)}"'
 
 
-def for_bare_number(path: str, value: Any) -> str:
-    """Say how to write a number with its unit, in a field for which quotes alone would not do."""
-    unit = _USUAL_UNITS.get(path.rpartition(".")[2])
+def for_bare_value(path: str, value: Any) -> str:
+    """Say what to write for a number or boolean, in a field for which quotes would not do."""
+    key = path.rpartition(".")[2]
+    if key == "corrupt" and type(value) in (bool, int, Decimal):
+        return '; name the field of the message to corrupt, like "signature"'
+    unit = _USUAL_UNITS.get(key)
     if unit is None or type(value) not in (int, Decimal):
         return ""
     return f'; write it with its unit, like "{quoted(value)}{unit}"'

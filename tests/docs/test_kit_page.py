@@ -1,7 +1,12 @@
 """Runs the examples of the test kit's guide."""
 
+import re
+
 import pytest
 
+from consensus.pbft.replica import Replica as Pbft
+from consensus.qbft.replica import Replica as Qbft
+from consensus.raft.replica import Replica as Raft
 from tests.docs.pages import ROOT, blocks
 
 pytestmark = pytest.mark.slow
@@ -76,3 +81,9 @@ def test_the_variants_of_the_reference_do_what_it_says(pytester):
     pytester.makepyfile(test_variants="\n\n".join([*examples, TESTS_OF_VARIANTS]))
     result = pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin")
     result.assert_outcomes(passed=4, warnings=0)
+
+
+def test_the_reference_lists_exactly_the_message_types_of_the_shipped_protocols():
+    table = REFERENCE.partition("| purpose | types under PBFT")[2].partition("\n\n")[0]
+    declared = {name for replica in (Pbft, Qbft, Raft) for name in replica.DECLARATION.types}
+    assert set(re.findall(r"`(.+?)`", table)) == declared

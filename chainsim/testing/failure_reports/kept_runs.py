@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, Protocol
 
 from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.checks.safety.client_history import ClientHistory
 from chainsim.results.storage import run_folder
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted
@@ -48,6 +49,7 @@ class Savable(Protocol):
     cut_short: bool  # the test was interrupted while the simulation ran
     has_ended: bool  # the test ran the scenario to its end
     has_failed_liveness: bool  # the test's own check found a violation of liveness
+    has_deceived_client: bool  # the test's own check failed, as a client believed a false result
     failed_invariants: list[str]  # the names of the test's own predicates that failed
     unmet_limits: dict[ExpectMetric, ExpectationLine]  # limits on metrics that the test saw missed
 
@@ -138,11 +140,21 @@ def _verdict(summary: RunSummary, cluster: Savable, *, has_mistake: bool) -> str
     for name in dict.fromkeys(cluster.failed_invariants):
         broken.append(f"the invariant {name}, which only the test checks")
     otherwise = "an error ended the test early." if has_mistake else "no property is broken."
-    verdict = f"breaks {', '.join(broken)}." if broken else otherwise
+    clauses = [f"breaks {', '.join(broken)}"] if broken else []
+    if cluster.has_deceived_client and ClientHistory.name not in broken:
+        clauses.append(_deception_clause(summary))
+    verdict = f"{'; '.join(clauses)}." if clauses else otherwise
     if excused:
         verdict += " The replay stalls under faults that the test ended without healing."
     stopped = " It was stopped with work left." if summary.ended == "interrupted" else ""
     return head + verdict + stopped
+
+
+def _deception_clause(summary: RunSummary) -> str:
+    """Word a false result that has failed the test, but fails no check of the saved run."""
+    if any(check.name == ClientHistory.name and check.doubt for check in summary.checks):
+        return "a client was deceived, which fails the test but is only a warning in the replay"
+    return "a client was deceived, which only the test checks"
 
 
 def _is_stall_under_own_faults(check: CheckLine, cluster: Savable) -> bool:

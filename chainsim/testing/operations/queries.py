@@ -167,7 +167,8 @@ class Readings(GivesHints):
     @property
     def rejected(self) -> Counter[Rejection]:
         """Forgeries rejected so far, per receiver, by reason: ``not-a-member``, ``bad-signature``
-        or ``forged-request``. Raises ``WrongUse`` under a user's protocol."""
+        or ``forged-request``. A message that a link or ``mangle`` has corrupted is no forgery; see
+        its ``reason`` in ``messages``. Raises ``WrongUse`` under a user's protocol."""
         if self._simulation.scenario.consensus.protocol not in PROTOCOLS:
             raise WrongUse(f"rejections are counted only under {', '.join(PROTOCOLS)}")
         return counts(self._simulation.world.rejected, get_args(Rejection))

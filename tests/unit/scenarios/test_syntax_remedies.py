@@ -49,6 +49,8 @@ REMEDIES = {
     'protocol = "qbft"': "a field of [consensus]",
     'cities = "karachi"': 'put it in brackets: ["karachi"]',
     "title = 2024": 'put it in quotes: "2024"',
+    'faults = [{ kind = "mangle", at = "1s", corrupt = true }]': 'to corrupt, like "signature"',
+    'faults = [{ kind = "mangle", at = "1s", corrupt = 0.5 }]': 'to corrupt, like "signature"',
     'schema = "2"': "without quotes",
     'network.loss = "0.05"': "without quotes",
     'network.latency = "50"': "a duration",

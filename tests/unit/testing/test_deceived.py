@@ -7,6 +7,7 @@ import pytest
 import chainsim
 from chainsim.contracts import Contract, call
 from chainsim.testing import CheckFailed, cluster
+from chainsim.testing.failure_reports import kept_runs
 from chainsim.testing.stepping.deceptions import deceptions
 
 pytestmark = pytest.mark.slow
@@ -63,6 +64,20 @@ def test_equal_false_replies_of_f_plus_1_validators_are_a_deception(protocol):
     c.submit("b")
     deception = require_deception(c)
     assert (deception.believed.outcome.height, deception.actual.outcome.height) == (1, 2)
+
+
+@pytest.mark.parametrize("via", ["r0", None])
+def test_the_report_of_a_deception_says_that_the_replay_only_warns(via, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    c = cluster()
+    split_brain(c)
+    c.submit("a", client="dealer-a", via=via)
+    c.settle()
+    with pytest.raises(CheckFailed, match="deceived: for request") as failure:
+        c.check()
+    assert kept_runs.kept(c, failure.value).endswith(
+        ": a client was deceived, which fails the test but is only a warning in the replay."
+    )
 
 
 def test_expecting_a_deception_does_not_excuse_a_fork():

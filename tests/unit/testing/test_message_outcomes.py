@@ -121,6 +121,60 @@ def test_a_qbft_vote_of_a_round_that_never_came_is_discarded_with_its_height():
     assert latest(c, sent).reason == "height-passed"
 
 
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_a_checkpoint_is_kept_at_any_height_until_its_sender_has_a_higher_one(protocol):
+    c = cluster(protocol=protocol, messages=True)
+    sent = [
+        c.send("checkpoint", from_="r3", to="r0", height=height, digest=bytes(32))
+        for height in (1_000, 2_000)
+    ]
+    assert [row.reason for row in sent] == ["future-height", "future-height"]
+    assert [latest(c, row).reason for row in sent] == ["evicted", "future-height"]
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_a_full_buffer_refuses_only_new_messages_of_its_sender(protocol):
+    c = cluster(protocol=protocol)
+    for view in range(1, 100):
+        last = c.send("commit", from_="r3", to="r0", view=view)
+        if last.outcome != "kept":
+            break
+    assert last.reason == "buffer-full"
+    assert c.send("commit", from_="r3", to="r0", view=1).reason == "duplicate"
+    assert c.send("commit", from_="r3", to="r0", view=1, digest=b"y" * 32).reason == "conflicting"
+    assert c.send("commit", from_="r2", to="r0", view=last.view).reason == "future-view"
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_a_kept_vote_is_discarded_with_its_epoch(protocol):
+    c = cluster(5, protocol=protocol, messages=True)
+    c.fault("remove-validator", node="r4")
+    c.run_until("executed", node="r0", sequence=7)
+    sent = c.send("commit", from_="r3", to="r0", view=7, height=9)  # the epoch ends at height 8
+    c.run_until(lambda c: "r4" not in c.members)
+    c.run_for("100ms")
+    assert (sent.outcome, latest(c, sent).reason) == ("kept", "epoch-passed")
+
+
+def test_a_qbft_block_with_the_time_of_its_parent_is_too_soon():
+    c = cluster(protocol="qbft", messages=True, settings={"consensus.qbft.max_clock_lead": "1s"})
+    decide(c, 1)
+    parent = rows(c, "proposal", "r3")[0].message.batch
+    block = replace(parent, requests=(), proposer=c.leader)
+    assert c.send("proposal", from_=c.leader, to="r3", batch=block).reason == "too-soon"
+    assert c.send("proposal", from_=c.leader, to="r3").reason == "accepted"
+
+
+def test_a_corrupted_message_has_a_bad_signature_but_is_no_forgery():
+    c = cluster(messages=True)
+    c.mangle("commit", from_="r2", corrupt="signature")
+    decide(c, 1)
+    assert "bad-signature" in [row.reason for row in c.messages]
+    assert c.rejected == {}
+    c.send("commit", from_="r2", to="r1", height=2, signature=b"x" * 64)
+    assert c.rejected == {"bad-signature": 1}
+
+
 class DropsRequests:
     def before_handling(self, message):
         return None if message.TYPE == "request" else message

@@ -32,7 +32,7 @@ def test_a_claim_of_progress_fails_if_a_request_has_no_quorum(cluster, protocol,
     before_us = c.now_us
     c.check("safety")
     assert c.now_us == before_us
-    with pytest.raises(CheckFailed, match=r"(?s)liveness: .*dealer-b.*check\(\) ran on for"):
+    with pytest.raises(CheckFailed, match=r"(?s)liveness: .*dealer-b.*ran on for.*heal it first"):
         c.check(*names)
     crash.heal()
     c.check(*names)

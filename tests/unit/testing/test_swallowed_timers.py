@@ -72,3 +72,13 @@ def test_a_round_at_the_cap_may_outlast_its_timer_until_a_quorum_has_reached_it(
     assert c.views == views
     c.heal()
     c.check()
+
+
+@pytest.mark.parametrize("has_open_fault", [False, True])
+def test_the_failure_for_a_swallowed_timer_does_not_blame_faults(has_open_fault):
+    c = after_an_expiry(swallowing(Pbft, "request"), "request", is_fired=True)
+    if has_open_fault:
+        c.delay("1ms", "reply")
+    with pytest.raises(CheckFailed, match="stayed in view") as failure:
+        c.check()
+    assert "heal it first" not in str(failure.value)
