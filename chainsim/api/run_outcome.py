@@ -102,7 +102,7 @@ class Run(Outcome):
 
     _ADVICE: Final = dict.fromkeys(
         ("report", "html", "to_html", "plot", "save"),
-        'save the run with chainsim.run(..., out="my-run"); the command `chainsim report my-run` '
+        'save the run with chainsim.run(..., out="runs"); the command `chainsim report @last` '
         "then writes its HTML page",
     )
 
@@ -172,7 +172,9 @@ class Run(Outcome):
     @cached_property
     def balances(self) -> Table:
         """The final balances other than zero."""
-        return self._with_no_ledger_note(self._ledger.balances())
+        table = self._ledger.balances()
+        table.lookup_advice = "read one balance as run.balance({key!r})"
+        return self._with_no_ledger_note(table)
 
     def balance(self, account: str, asset: str = "") -> int:
         """An account's or party's final free ``asset`` (default: the home currency), in minor

@@ -27,6 +27,8 @@ class Table(GivesHints, dict[str, list[Any]]):
 
     note: str = ""
     """The reason why the table is empty, if the run can't have such rows."""
+    lookup_advice: str = "read the rows as table.rows()"
+    """The advice for a ``{key}`` that names no column."""
 
     @classmethod
     def of(cls, columns: Sequence[str], rows: Iterable[Sequence[object]]) -> Self:
@@ -40,13 +42,16 @@ class Table(GivesHints, dict[str, list[Any]]):
     def __missing__(self, key: object) -> Any:
         if isinstance(key, slice):
             return type(self)({name: column[key] for name, column in self.items()})
-        advice = "; read a row as table.rows()[0]" if isinstance(key, int) else ""
-        raise KeyError(f"no column {key}{advice}; the columns are {', '.join(self)}")
+        advice = self.lookup_advice.format(key=key)
+        if isinstance(key, int):
+            advice = "read a row as table.rows()[0]"
+        raise KeyError(f"no column {key}; {advice}; the columns are {', '.join(self)}")
 
     if not TYPE_CHECKING:  # a type checker would accept every name
 
         def __getattr__(self, name: str) -> NoReturn:
-            problem = f"a table has no attribute {name!r}; read a column as table[NAME]"
+            advice = "read a column as table[NAME], and the rows as table.rows()"
+            problem = f"a table has no attribute {name!r}; {advice}"
             raise AttributeError(f"{problem}\n  columns: {', '.join(self)}", name=name, obj=None)
 
     def __len__(self) -> int:
@@ -85,7 +90,8 @@ class Table(GivesHints, dict[str, list[Any]]):
 
     def __repr__(self) -> str:
         lines = map(str.rstrip, align_columns(self._shown()))
-        return "\n".join([*lines, f"({self._footer()})"])
+        advice = "; loop over .rows()" if self else ""
+        return "\n".join([*lines, f"({self._footer()}{advice})"])
 
     def _repr_html_(self) -> str:
         head, *body = (

@@ -35,10 +35,7 @@ _USUAL_UNITS: Final = {
 }
 """The unit of an example, for fields whose text is parsed only after the conversion."""
 _GUESSED_KEYS: Final = {
-    "expect": (
-        "expect_code",
-        'to expect a refusal, give its code, like expect_code = "E_FREE_BAL"',
-    ),
+    "expect": ("expect_code", 'to expect a refusal, give its code, like expect_code = "{code}"'),
     "args": ("call", "write the arguments into the call, like \"fee.send(amount='5 USD')\""),
     "rate": ("workload", "a rate belongs to an entry of workload"),
 }
@@ -96,7 +93,8 @@ def for_unknown_keys(
             continue
         meant, advice = _GUESSED_KEYS.get(key, ("", ""))
         if meant in known:
-            yield key, f"; {advice}"
+            usual_refusal = "E_CONTRACT" if "call" in known else "E_FREE_BAL"
+            yield key, f"; {advice.format(code=usual_refusal)}"
             continue
         hint = typo_hint(key, known)
         if not hint:

@@ -21,7 +21,7 @@ from chainsim.explore.calls.results import Failure, Played, Start
 from chainsim.runs.bare_chain import BareChain
 from chainsim.runs.users_code.users_errors import error_origin
 from chainsim.support.guard import EndlessLoop, shared_guard
-from consensus.errors import ReturnedValue
+from consensus.errors import ReturnedValue, StateOutsideTables
 from consensus.messages import Batch, Request
 from nodes.ledger.context import TxContext
 from nodes.ledger.contracts.program import marked_methods
@@ -194,8 +194,9 @@ class Bench:
         has a part in is raised again."""
         if isinstance(error, EndlessLoop):  # It is interrupted at an arbitrary line.
             return ENDLESS_LOOP
-        if isinstance(error, ReturnedValue):  # Its last line names the method.
-            return Failure("exception", f"a wrong value {str(error).splitlines()[-1].strip()}")
+        if isinstance(error, ReturnedValue | StateOutsideTables):  # Its last line names the method.
+            what = "a wrong value" if isinstance(error, ReturnedValue) else "state outside a Table"
+            return Failure("exception", f"{what} {str(error).splitlines()[-1].strip()}")
         origin = error_origin(error, users_code(self.start.scenario))
         if origin is None:
             raise error

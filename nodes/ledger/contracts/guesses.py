@@ -3,6 +3,9 @@
 The advice is added to Python's own error, so that no read of an attribute becomes slower.
 """
 
+import inspect
+import re
+from annotationlib import Format
 from traceback import walk_tb
 from typing import Final
 
@@ -43,9 +46,14 @@ _ADVICE: Final = {
     "totalsupply": "write self.supply(series)",
     "mapping hashmap storage state": "keep state in a table, like `counts = Table(int)`",
     "address": "a party has the type PartyId, and the contract's name is self.id",
+    "after at schedule timer settimer settimeout sleep wait delay later every": (
+        "a contract has no timers. Store a time like self.now + timedelta(seconds=10) in a table, "
+        'and let a party call a method with self.require(self.now >= due, "too early"). '
+        "on_day runs as each business day opens, and self.owe states a debt with a deadline"
+    ),
     "uint uint256 int128 int256": "use int, or Money for an amount",
 }
-"""Advice by the names of Solidity and Vyper, in lower case and without underscores."""
+"""Advice by the names of Solidity, Vyper and others, in lower case and without underscores."""
 
 SETTINGS_AND_TABLES: Final = (
     'declare a setting in the class, like `limit: Money = Money("20 USD")`, and keep state in a '
@@ -67,8 +75,8 @@ _USAGE: Final = {
 """Advice by the beginning of the message of a ``TypeError``, which has no other details."""
 
 
-def advice_on_guess(error: BaseException | None) -> str:
-    """The end of the message of a contract's error; empty if there is no advice."""
+def advice_on_guess(error: BaseException | None, kind: type[Contract] = Contract) -> str:
+    """The end of the message of an error in the contract ``kind``; empty if there is no advice."""
     match error:
         case NameError(name=str(name)):
             if name in _members():
@@ -99,9 +107,29 @@ def advice_on_guess(error: BaseException | None) -> str:
         case TypeError() if "operand" in str(error) and "'Money'" in str(error):
             return "; Money has +, -, * and /, as in self.rounded(amount * 2 / 100), and .amount"
         case TypeError():
-            for beginning, advice in _USAGE.items():
-                if str(error).startswith(beginning):
-                    return f"; {advice}"
+            return _signature_advice(str(error), kind) + _usage_advice(str(error))
+    return ""
+
+
+def _signature_advice(message: str, kind: type[Contract]) -> str:
+    """The signature of the contract's method whose wrong call has this message, if there is one."""
+    called = re.match(r"(\S+\.(\w+))\(\) ", message)
+    if called is None:
+        return ""
+    for base in kind.__mro__:
+        method = vars(base).get(called[2])
+        if inspect.isfunction(method) and method.__qualname__ == called[1]:
+            signature = inspect.signature(method, annotation_format=Format.STRING)
+            without_self = signature.replace(parameters=list(signature.parameters.values())[1:])
+            shown = without_self.format(quote_annotation_strings=False)
+            return f"; its signature is self.{called[2]}{shown}"
+    return ""
+
+
+def _usage_advice(message: str) -> str:
+    for beginning, advice in _USAGE.items():
+        if message.startswith(beginning):
+            return f"; {advice}"
     return ""
 
 

@@ -1,6 +1,8 @@
 """The first error about a newcomer's guess names all that is missing, or shows the right form."""
 
 import re
+import subprocess
+import sys
 from decimal import Decimal
 from enum import Enum
 from typing import Literal
@@ -38,6 +40,15 @@ class Shop(Contract):
 
     def emitting(self) -> None:
         self.emit("Sold")
+
+    def scheduling(self) -> None:
+        self.after("10s", self.popping)
+
+    def owing(self) -> None:
+        self.owe(Money(1, "USD"), to="bob")
+
+    def ordering(self) -> None:
+        self.order()
 
     def popping(self) -> None:
         self.stock.pop(1)
@@ -141,6 +152,9 @@ def test_unknown_name_in_the_module_of_a_contract_gets_advice(
     ("method", "advice"),
     [
         ("emitting", "no events"),
+        ("scheduling", "no timers.*on_day"),
+        ("owing", r"self\.owe\(debtor: str, creditor: str, amount: Money, \*, due: "),
+        ("ordering", r"self\.order\(side: "),
         ("popping", "del, in"),
         ("requiring", "self.require"),
         ("looking_up", "table.get"),
@@ -206,6 +220,42 @@ def test_unknown_entry_gets_the_nearest_example(guess: str, subject: str) -> Non
         load_text(MARKET + guess)
     [example] = raised.value.examples
     assert example.startswith(f"An example of {subject}")
+
+
+def test_expected_refusal_gets_the_usual_code_of_its_verb() -> None:
+    assert "E_FREE_BAL" in errors_of('[[steps]]\npay = "1 USD"\nexpect = "rejected"')
+    assert "E_CONTRACT" in errors_of('[[steps]]\ncall = "a.b()"\nexpect = "rejected"')
+
+
+def test_advice_on_a_report_of_a_run_writes_a_page(tmp_path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(AttributeError) as raised:
+        chainsim.run(MARKET + ISSUE).report()
+    out, command = re.search(r'out="(.+?)".*`chainsim (.+?)`', str(raised.value)).groups()
+    chainsim.run(MARKET + ISSUE, out=out)
+    subprocess.run([sys.executable, "-m", "chainsim", *command.split()], check=True)
+    assert list(tmp_path.rglob("*.html"))
+
+
+def test_table_leads_to_its_rows_and_to_a_single_balance() -> None:
+    run = chainsim.run(MARKET + ISSUE)
+    assert ".rows()" in repr(run.settlements)
+    with pytest.raises(KeyError, match=r"table\.rows\(\)"):
+        run.settlements["alice"]
+    with pytest.raises(KeyError) as raised:
+        run.balances["alice"]
+    assert "run.balance('alice')" in raised.value.args[0]
+
+
+@pytest.mark.parametrize(("faults", "is_met"), [([], True), (["crash node=leader at=2.9s"], False)])
+def test_limit_on_latency_is_judged_by_when_open_requests_end(faults, is_met: bool) -> None:
+    load = 'duration = "3s"\nworkload = [{ kind = "transfers", rate = "20/s", stop = "3s" }]'
+    run = chainsim.run(
+        load, {"network.latency": "40ms", "expect.metric": ["p99 < 2s"]}, faults=faults
+    )
+    if is_met:
+        assert run.summary.measured["finality_p99"].at_least
+    assert [line.ok for line in run.summary.expectations if line.figure == "load_p99"] == [is_met]
 
 
 def test_unknown_field_of_a_step_lists_only_the_fields_of_its_verb() -> None:

@@ -5,7 +5,7 @@ from types import ModuleType
 
 import pytest
 
-from chainsim.checks.safety.contract_variables import Variables
+from nodes.ledger.contracts.variables import Variables
 
 BY_HAND = """
 math = pi = None
