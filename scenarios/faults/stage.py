@@ -55,6 +55,10 @@ class Stage(Fault, frozen=True, kw_only=True, tag="stage"):
     requests: bool = True
     """Whether clients reach the validators."""
 
+    @classmethod
+    def required_choices(cls) -> tuple[tuple[str, str], ...]:
+        return ()
+
     def __post_init__(self) -> None:
         if self.at is not None or self.until is not None or self.when != AFTER_STAGE:
             raise ValueError("a stage follows the previous one: remove `at`, `until` and `when`")

@@ -147,11 +147,11 @@ class Converter:
             elif field.required:
                 self.reject(join(path, key), f"missing; expected {wanted(field.type)}")
                 values[field.name] = FAILED
-        if choices := getattr(cls, "required_choices", None):
-            self._require_choices(choices(), table, path)
         try:
             return cls(**values)
         except (ValueError, TypeError, ArithmeticError) as error:
+            if choices := getattr(cls, "required_choices", None):
+                self._require_choices(choices(), table, path)
             if len(self.errors) == errors_before:
                 self.reject(path, str(error))
             return _unvalidated_subclass(cls)(**values)
