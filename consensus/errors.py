@@ -23,7 +23,3 @@ class ReturnedValue(TypeError):
 
 class Nondeterminism(Exception):
     """The result of a user's contract depends on more than the call and the ledger."""
-
-
-class StateOutsideTables(Nondeterminism):
-    """A method of a user's contract changed a setting, or a variable of its class or module."""

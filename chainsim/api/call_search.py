@@ -12,6 +12,7 @@ from typing import Final, Literal
 
 from chainsim.api.findings import Observer, keep_regression
 from chainsim.api.sweep_plan import Plan
+from chainsim.checks.safety.contract_variables import Variables
 from chainsim.checks.safety.contracts import Contracts
 from chainsim.explore.calls.bench import ENDLESS_LOOP, Bench
 from chainsim.explore.calls.results import Gain, MethodCounts, RawFind
@@ -37,6 +38,7 @@ from chainsim.support.stopping import (
     time_limit,
 )
 from scenarios.loader import ScenarioErrors, load_text
+from scenarios.plan.contracts import contract_class
 from scenarios.schema import Scenario
 from scenarios.user_code.users_code import users_code
 
@@ -88,8 +90,11 @@ def _search(
         if time_left_s() <= 0 and not result.finds and result.calls != plan.calls:
             cut_short_by = "time"
     finds: dict[str, CallFind] = {}
+    tables = (scenario.contracts or {}).values()
+    variables = Variables(contract_class(table["code"]) for table in tables)
     for raw in result.finds:
         find = _save_and_confirm(_shrunk(raw) if plan.shrink else raw, plan, observer)
+        variables.reset()  # A contract may have changed one, which no later run may inherit.
         finds.setdefault(find.file, find)
     return CallSearchReport(
         calls=result.calls,

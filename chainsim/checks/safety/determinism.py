@@ -3,9 +3,9 @@
 Simulated validators share one execution of each block, so it takes a check's own ledger to show a
 difference. Where they don't, they diverge, which must not pass for a fault of the protocol.
 
-This finds randomness in every run, before the validators trip over it. It also finds a contract
-that reads a global variable which other code changes. What is constant within a process, such as
-the hash seed or the date, is left to ``chainsim.runs.repeated_calls``.
+This finds randomness in every run, before the validators trip over it. It also finds state in
+global variables, which a new process would build up just as the validators did. What is constant
+within a process, such as the hash seed or the date, is left to ``chainsim.runs.repeated_calls``.
 """
 
 from collections.abc import Sequence
@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 
 from chainsim.checks.context import CheckContext
 from chainsim.checks.safety.contract_answers import answers_of
+from chainsim.checks.safety.contract_variables import Variables
 from chainsim.checks.safety.suspects import Culprit, culprit_among, culprit_in
 from chainsim.support.guard import EndlessLoop
 from chainsim.support.text.prose import first_few, join_with_and
@@ -22,7 +23,6 @@ from consensus.errors import Nondeterminism
 from consensus.messages import Batch
 from nodes.block import Block, Header
 from nodes.ledger.context import TxContext
-from nodes.ledger.contracts.variables import Variables
 from nodes.ledger.execution import Ledger
 from nodes.ledger.values.receipts import BlockOutcome, Receipt
 from nodes.state_tree import StateTree
@@ -142,7 +142,7 @@ class Determinism:
     def _error(self, culprit: Culprit) -> Nondeterminism:
         remedy = "Use no randomness, no clock but self.now, and no state outside tables"
         if changed := self._variables.changed_names():
-            names = join_with_and(first_few(list(changed)))
+            names = join_with_and(first_few(changed))
             remedy = f"The run has changed {names}; keep a contract's state in a Table"
         return culprit.error("when it ran again", remedy)
 

@@ -14,6 +14,7 @@ from itertools import cycle
 from pathlib import PurePath
 from typing import Final, NamedTuple
 
+from chainsim.checks.safety.contract_variables import Variables
 from chainsim.checks.safety.lost_holds import HoldIndex
 from chainsim.explore.calls.moves import Action, Move
 from chainsim.explore.calls.requests import Requests
@@ -21,7 +22,7 @@ from chainsim.explore.calls.results import Failure, Played, Start
 from chainsim.runs.bare_chain import BareChain
 from chainsim.runs.users_code.users_errors import error_origin
 from chainsim.support.guard import EndlessLoop, shared_guard
-from consensus.errors import ReturnedValue, StateOutsideTables
+from consensus.errors import ReturnedValue
 from consensus.messages import Batch, Request
 from nodes.ledger.context import TxContext
 from nodes.ledger.contracts.program import marked_methods
@@ -63,6 +64,8 @@ class Bench:
         self.start: Final = start
         self.ledger: Final = Ledger(genesis, has_roots=False)
         self.programs: Final = load_programs(genesis)
+        self._variables: Final = Variables(program.kind for program in self.programs.values())
+        """The contracts' global and class variables, which no later sequence may inherit."""
         self._chain: Final = BareChain(self.ledger, keys)
         self.requests: Final = Requests(self._chain)
         self.routine: Final = list(submissions(start.scenario, genesis, keys))
@@ -88,6 +91,7 @@ class Bench:
         except Failed as failed:
             self.failure_at_start = failed.failure
         self._undoing.clear()
+        self._variables.reset()
         self._first_rows: Final = dict(self.rows)
 
     def guarded(self) -> AbstractContextManager[None]:
@@ -153,6 +157,7 @@ class Bench:
     def reset(self) -> None:
         """Return to the start."""
         self.rewind(Mark(0, self.start.time_us))
+        self._variables.reset()
         self.rows = dict(self._first_rows)  # Their order must not depend on earlier sequences.
 
     def _execute(self, request: Request) -> Receipt:
@@ -194,9 +199,8 @@ class Bench:
         has a part in is raised again."""
         if isinstance(error, EndlessLoop):  # It is interrupted at an arbitrary line.
             return ENDLESS_LOOP
-        if isinstance(error, ReturnedValue | StateOutsideTables):  # Its last line names the method.
-            what = "a wrong value" if isinstance(error, ReturnedValue) else "state outside a Table"
-            return Failure("exception", f"{what} {str(error).splitlines()[-1].strip()}")
+        if isinstance(error, ReturnedValue):  # Its last line names the method.
+            return Failure("exception", f"a wrong value {str(error).splitlines()[-1].strip()}")
         origin = error_origin(error, users_code(self.start.scenario))
         if origin is None:
             raise error

@@ -74,7 +74,7 @@ def test_a_false_invariant_fails_the_kit_and_a_run_of_the_ledger_alone():
         ("in-figure", ["return len(SUMS)"]),
         ("result", ["@call"]),
         ("generator", ["@invariant"]),
-        ("figure-of-global", ["@call"]),
+        ("figure-of-global", ["@figure"]),
     ],
 )
 def test_a_bug_is_blamed_on_the_contracts_line(bug, lines, monkeypatch):
@@ -105,16 +105,16 @@ def test_a_hook_with_wrong_parameters_is_an_error_of_the_file():
 
 
 @pytest.mark.parametrize("memoise", [True, False])
-def test_nondeterminism_names_the_one_call_of_a_block_whose_result_differs(memoise):
+@pytest.mark.parametrize("bug", ["random", "class", "global", "stale-global"])
+def test_nondeterminism_names_the_one_call_of_a_block_whose_result_differs(bug, memoise):
     with pytest.raises(Nondeterminism) as raised:
-        build(chainsim.load(tally("random")), memoise=memoise).run()
+        build(chainsim.load(tally(bug)), memoise=memoise).run()
     assert re.findall(r"CONTRACT_CALL \d", str(raised.value)) == ["CONTRACT_CALL 3"]
 
 
-@pytest.mark.parametrize("bug", ["class", "global", "stale-global", "cache"])
-def test_a_changed_variable_is_blamed_on_the_call(bug):
-    with pytest.raises(Nondeterminism, match=r"tally\.add changed \w+; keep a contract's state"):
-        chainsim.run(tally(bug))
+def test_a_global_cache_that_changes_no_result_is_allowed():
+    assert chainsim.run(tally("cache")).exit_code == 0
+    assert faulty.SQUARES == {3: 9}
 
 
 def test_a_sweep_names_the_calls_that_it_never_saw_accepted():

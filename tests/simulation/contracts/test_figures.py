@@ -8,7 +8,7 @@ import chainsim
 from chainsim.checks.contract_figure import ContractFigure
 from chainsim.checks.safety.figure_samples import MAX_SAMPLES, FigureSamples
 from chainsim.cli.write_and_run.variation_table import brief_tables
-from chainsim.contracts import Contract, Money, figure
+from chainsim.contracts import Contract, Money, call, figure
 from chainsim.report.wording.summary import rows
 from chainsim.results.judging.named_checks import unmet_limits
 from chainsim.support.exit_codes import Refused
@@ -95,9 +95,17 @@ def test_a_figure_of_another_type_is_a_bug_of_its_author():
 
 
 class MeanTill(Till):
+    @call
+    def note(self, amount: Money) -> None:
+        NOTED.append(amount)  # A changed variable makes the check ask each figure again.
+        super().note(amount)
+
     @figure
     def mean_of_later_notes(self) -> Money:
         return sum(list(self.notes)[1:]) / (len(self.notes) - 1) if self.notes else self.notes[0]
+
+
+NOTED = []
 
 
 def test_a_figure_that_fails_before_the_last_block_has_no_value_then():

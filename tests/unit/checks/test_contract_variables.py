@@ -5,7 +5,7 @@ from types import ModuleType
 
 import pytest
 
-from nodes.ledger.contracts.variables import Variables
+from chainsim.checks.safety.contract_variables import Variables
 
 BY_HAND = """
 math = pi = None
