@@ -64,18 +64,18 @@ class Defaults:
     """The omitted fields of one sender's messages, at one moment."""
 
     def __init__(
-        self, simulation: Simulation, own: OwnMessages, sender: NodeId, state: Validator
+        self, simulation: Simulation, own: OwnMessages, sender: NodeId, process: Validator
     ) -> None:
-        """``state`` is the sender's process, or another validator's if it has none."""
+        """``process`` is the sender's process, or another validator's if it has none."""
         self._own: Final = own
         self._sender: Final = sender
-        self._state: Final = state
+        self._process: Final = process
         self._archive: Final = simulation.world.faults.courier().archive
         self._context: Final = simulation.context
         self._protocol: Final = simulation.context.protocol
-        self._parameters: Final = simulation.context.parameters_of(state.committee)
+        self._parameters: Final = simulation.context.parameters_of(process.committee)
         self._now_us: Final = simulation.world.now_us
-        self._view, self._is_active, self._executed, self._stable = state.status()
+        self._view, self._is_active, self._executed, self._stable = process.status()
 
     def completed(self, kind: type[Message], given: Fields, sign: Callable[[Any], Any]) -> Fields:
         """Return ``given`` with the defaults for ``kind``, of which some may be no fields of it.
@@ -84,7 +84,7 @@ class Defaults:
         is_leaving = kind in protocol.changes and self._is_active
         fields: Fields = {
             "chain": self._context.chain,
-            "epoch": self._state.committee.epoch,
+            "epoch": self._process.committee.epoch,
             "view": self._view + 1 if is_leaving else self._view,
             "sequence": self._executed + 1,
         }
@@ -111,7 +111,7 @@ class Defaults:
         """A new batch, with the earliest time from now on that is valid for the next block."""
         time_us = self._now_us
         if self._context.conduct.max_lead_us is not None:
-            due_us = self._state.chain.tip_time_us + self._parameters.block_interval_us
+            due_us = self._process.chain.tip_time_us + self._parameters.block_interval_us
             time_us = max(time_us, due_us)
         if self._protocol.rounds:
             return Batch(time_us, requests, proposer)
@@ -147,14 +147,14 @@ class Defaults:
             proposal = proposals.get(view) or proposals[max(proposals)]
             if batch := self._batch_named(proposal.digest):
                 return batch
-        leader = self._protocol.leader_of(self._state.committee, view, self._state.proposer)
+        leader = self._protocol.leader_of(self._process.committee, view, self._process.proposer)
         return self._new_batch(sequence, leader)
 
     def _new_batch(self, sequence: Sequence, proposer: NodeId) -> Batch:
         key = sequence, proposer if self._protocol.rounds else ""
         if key not in self._own.new_batches:
-            waiting = self._state.mempool.requests()
-            requests = self._state.mempool.fitting(waiting, self._parameters.block_max_txs)
+            waiting = self._process.mempool.requests()
+            requests = self._process.mempool.fitting(waiting, self._parameters.block_max_txs)
             batch = self._own.new_batches[key] = self.batch_of(requests, proposer)
             self._own.by_digest[batch.digest] = batch
         return self._own.new_batches[key]
@@ -181,7 +181,7 @@ class Defaults:
             fields["certificate"] = self._protocol.certificate(*place, given["certificate"])  # type: ignore[call-arg]
             return {"batch": self._batch_named(vote.digest)} | fields
         sequence = fields["sequence"] = given.get("sequence", self._executed)
-        for block in self._state.chain.between(sequence, sequence):
+        for block in self._process.chain.between(sequence, sequence):
             fields = {"batch": block.batch, "certificate": block.certificate} | fields
         return fields
 
@@ -206,7 +206,7 @@ class Defaults:
         """The true PREPAREs for a block, but no more than a certificate needs."""
         votes = self._archive.at(self._protocol.votes[0], sequence)
         matching = [vote for vote in votes if (vote.view, vote.digest) == (view, digest)]
-        quorum = self._state.committee.quorum
+        quorum = self._process.committee.quorum
         needed = quorum - 1 if self._protocol.proposal_votes else quorum
         return tuple(sorted(matching[:needed], key=lambda vote: vote.sender))
 
@@ -247,10 +247,10 @@ class Defaults:
 
     def _stable_proof(self, stable: Sequence | None) -> tuple[Checkpoint, ...]:
         """The proof of the checkpoint ``stable``; for None, that of the sender's stable one."""
-        states = self._state.full.states_since(self._state.committee.epoch)
+        states = self._process.full.states_since(self._process.committee.epoch)
         if stable is None or stable == self._stable:
             return states[-1].proof if states else ()
-        true = self._archive.at(Checkpoint, stable)[: self._state.committee.quorum]
+        true = self._archive.at(Checkpoint, stable)[: self._process.committee.quorum]
         return tuple(sorted(true, key=lambda vote: vote.sender))
 
     def _view_change(self, fields: Fields) -> Fields:
@@ -269,12 +269,12 @@ class Defaults:
     def _changes(self, view: View, sequence: Sequence) -> tuple[Message, ...]:
         """The changes for a view so far, true or sent by the test, but no more than a quorum."""
         true = self._archive.at(self._protocol.changes[0], sequence)
-        epoch = self._state.committee.epoch
+        epoch = self._process.committee.epoch
         by_sender = {
             change.sender: change for change in true if (change.epoch, change.view) == (epoch, view)
         }
         by_sender |= self._own.changes.get((view, sequence), {})
-        senders = sorted(by_sender)[: self._state.committee.quorum]
+        senders = sorted(by_sender)[: self._process.committee.quorum]
         return tuple(by_sender[sender] for sender in senders)
 
     def _named_changes(self, references: tuple[Any, ...]) -> list[Message]:

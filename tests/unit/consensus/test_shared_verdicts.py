@@ -76,7 +76,7 @@ def verdicts(host: Host, message: Message) -> list[bool]:
         given.append(is_valid)
         return is_valid
 
-    host.replica.accepts_certificate = accepts
+    host.replica.core.accepts_certificate = accepts
     host.receive(message)
     return given
 

@@ -44,5 +44,5 @@ def test_every_client_fault_has_an_attack_and_every_attack_a_fault() -> None:
 def test_every_fault_primitive_declares_why_it_may_have_no_effect() -> None:
     classes = [it for it in vars(primitives).values() if isinstance(it, type)]
     silent = {it.__name__ for it in classes if issubclass(it, primitives.Primitive) and not it.IDLE}
-    # A behaviour has its own reason, and a new key waits for the ledger.
-    assert silent == {"Primitive", "OnNodes", "Hostile", "HostileInRound", "NewKey"}
+    # A behaviour and a handed message have their own reasons, and a new key waits for the ledger.
+    assert silent == {"Primitive", "OnNodes", "Hostile", "HostileInRound", "Hand", "NewKey"}
