@@ -55,11 +55,12 @@ def _mint(step: AuditStep, leg: MovedLeg) -> Objections:
     """Audit new units like those of an auction, with their discount at the stated issue price."""
     books, security = step.books, step.books.security(leg.asset)
     series, today = security.terms, books.today or books.genesis.first_business_day
-    step.post(leg.target, leg.asset, leg.amount)
     repaid_on = terms.payment_day(series, series.maturity_date, books.closed)
     if leg.amount <= 0 or not series.issue_date <= today < min(series.maturity_date, repaid_on):
         yield Objection(SECURITIES, "can't issue {} today", books.shown(leg.amount, leg.asset))
     yield from securities.may_issue(step, security, leg.target, leg.amount, 0)
+    # The limit on a holding adds the amount itself, so it is posted only now.
+    step.post(leg.target, leg.asset, leg.amount)
     issue = holder_limits.Issue(books, security, books.supply[leg.asset] + leg.amount)
     yield from issue.objections(leg.target, leg.amount)
     if series.tax and terms.is_discount_taxed(series):

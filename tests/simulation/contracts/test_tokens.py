@@ -62,3 +62,17 @@ def test_one_call_that_mints_two_series_of_the_state_counts_each_towards_the_cap
     used = {row["series"]: row["cap_used_major"] for row in run.programme_history.rows()}
     assert used == {"GOLD-FUND": 0, "NOTE": 0, "OTHER": 2000, "STATE": 8000}
     assert run.summary.highlights.above_cap.causes == {"OTHER": 100_00}
+
+
+@pytest.mark.parametrize(("limit", "code"), [("7000", "OK"), ("6000", "E_MAXBAL")])
+def test_a_mint_up_to_the_limit_on_a_holding_passes_the_audit(tmp_path, limit, code):
+    step = f"""[[steps]]
+at = "2s"
+call = "mint.issue(amounts=['7000 USD STATE'])"
+by = "ministry"
+cosigner = "central-bank"
+expect_code = "{code}"
+"""
+    rule = f'rules.max_balance = "{limit} USD STATE"\n'
+    (tmp_path / "tokens.toml").write_text(MARKET.replace("STEPS", step) + rule)
+    assert chainsim.run(tmp_path / "tokens.toml").ok
