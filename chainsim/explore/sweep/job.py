@@ -13,6 +13,7 @@ from chainsim.explore.sweep.effect import Goal
 from consensus.declaring.lookup import without_users_code
 from scenarios.schema import Scenario
 from scenarios.user_code.users_code import users_code
+from scenarios.workload.market.governed import GOVERNOR
 
 
 class Job(msgspec.Struct, frozen=True, kw_only=True):
@@ -43,5 +44,6 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
 
     def only_own_code(self) -> AbstractContextManager[None]:
         """A block that imports no other Python code than this job names. A resumed sweep reads the
-        scenarios in its journal within one, because that folder may come from anybody."""
-        return without_users_code(users_code(self.base, self.model.behaviours))
+        scenarios in its journal within one, because that folder may come from anybody. The search
+        itself adds the contract ``GOVERNOR`` to some markets."""
+        return without_users_code({*users_code(self.base, self.model.behaviours), GOVERNOR})
