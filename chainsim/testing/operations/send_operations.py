@@ -32,7 +32,7 @@ from scenarios.values.units import MILLISECOND_US
 OUTSIDER: Final = "outsider"
 """The sender's name for a message from no node of the network."""
 _PATIENCE_US: Final = 60_000_000
-"""How long ``send`` waits for a busy receiver."""
+"""The time for which ``send`` waits for a busy receiver."""
 
 Template = str | MessageRow | Message
 """The name of a type of message, or a message to alter."""
