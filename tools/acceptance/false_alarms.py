@@ -16,7 +16,7 @@ from tools.acceptance import generated
 from tools.acceptance.command import ROOT, Scale, Verdict, chainsim_json
 from tools.journal import Journal, Result, Step
 
-FIRST_SEED: Final = 9_500_000
+FIRST_SEED: Final = 9_600_000
 """Once a check has been changed because of one of these seeds, they must be replaced."""
 CHUNK: Final = 50
 

@@ -227,6 +227,7 @@ def test_expected_refusal_gets_the_usual_code_of_its_verb() -> None:
     assert "E_CONTRACT" in errors_of('[[steps]]\ncall = "a.b()"\nexpect = "rejected"')
 
 
+@pytest.mark.slow  # A report needs the libraries that the quick tests lack.
 def test_advice_on_a_report_of_a_run_writes_a_page(tmp_path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
     with pytest.raises(AttributeError) as raised:
