@@ -6,6 +6,7 @@ import pytest
 
 from chainsim.simulation.host import SimHost
 from chainsim.support.exit_codes import ExitCode
+from consensus.types import original_of
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import LASTING
 from scenarios.support.rng import PPM
@@ -56,6 +57,8 @@ def residue(run: Run) -> list[str]:
     found = ["clogs"] if world.network.transmission.clogs else []
 
     def look(host: SimHost) -> list[str]:
+        if original_of(host.id) != host.id:  # A twin's host ends with its fault.
+            return [f"{host.id}: up"] if host.up else []
         usual = {
             "rules": host.rules == {},
             "CPU": host.factor_ppm == PPM,
