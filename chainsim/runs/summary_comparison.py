@@ -41,6 +41,6 @@ def _shown_fields(summary: RunSummary) -> dict[str, object]:
         "nodes": [(node.id, node.name) for node in summary.nodes],
         "party_names": summary.party_names,
         "faults": summary.faults,
-        "service": summary.service.periods,
+        "service": (summary.service.periods, summary.service.measured.periods),
         "transactions": summary.transactions.final,
     }

@@ -145,6 +145,7 @@ FACTS = [
     (("scenario",), "other"),
     (("faults",), []),
     (("service", "combined", "periods"), []),
+    (("service", "periods"), []),
     (("transactions", "final"), 99),
 ]
 
