@@ -5,13 +5,14 @@ that. After a fork, one *branch* counts as the run's chain, and the blocks of ot
 The *trace* is the stream of all the run's events, such as a node's execution of a block.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Iterable, Iterator
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
 from chainsim.checks.base import Check
-from chainsim.checks.context import CheckContext
 from chainsim.trace.branch import FollowedBranch
 from chainsim.trace.records import Diverged, Executed, Installed, Record
 from consensus.messages import Request
@@ -20,6 +21,9 @@ from nodes.block import Block
 from nodes.ledger.request_checks.references import REPEAT, shown_code
 from nodes.ledger.transactions import Body, decode
 from nodes.ledger.values.receipts import CYCLE_TYPES, Receipt
+
+if TYPE_CHECKING:
+    from chainsim.checks.context import CheckContext
 
 ENVELOPE_CODES = frozenset({"E_SIG", "E_NONCE", "E_CHAIN", "E_EXPIRED", "E_SCHEMA"})
 """Error codes for a transaction that is invalid whatever its content asks for, such as one with a
