@@ -143,13 +143,14 @@ NO_AMOUNTS_IN = {
     ),
     "validators": ("wanted",),
     # Contracts compute in major units, and most of these are in errors for their authors.
-    "contract": ("after", "amount"),
+    "contract": ("after", "amount", "row"),
     "debts": ("debt.creditor", "due"),
     "declarations": ("day", "due", "last_close"),
     "money": ("MAX_DIGITS", "exact", "money", "other", "self", "self.amount"),
     "program": (
         *("body.method", "code.co_filename", "code.co_firstlineno", "method", "problem", "result"),
         *("refusal.detail", "self.kind.__qualname__", "self.place_of(method)", "deed", "part"),
+        *("advice", "error"),
     ),
 }
 """By module, the expressions whose names could also be those of an amount."""
