@@ -1,8 +1,6 @@
 """The first error about a newcomer's guess names all that is missing, or shows the right form."""
 
 import re
-import subprocess
-import sys
 from decimal import Decimal
 from enum import Enum
 from typing import Literal
@@ -21,6 +19,7 @@ from scenarios.errors import ScenarioErrors
 from scenarios.loading.examples import EXAMPLES, Example
 from tests.options import load, load_text
 from tests.unit.ledger.contracts.market import Market
+from tests.unit.protocols.external.support import cli
 
 MARKET = 'parties = ["alice", "bob"]\n'
 ISSUE = '[[steps]]\nissue = "100 USD"\nto = "alice"\n'
@@ -234,7 +233,7 @@ def test_advice_on_a_report_of_a_run_writes_a_page(tmp_path, monkeypatch) -> Non
         chainsim.run(MARKET + ISSUE).report()
     out, command = re.search(r'out="(.+?)".*`chainsim (.+?)`', str(raised.value)).groups()
     chainsim.run(MARKET + ISSUE, out=out)
-    subprocess.run([sys.executable, "-m", "chainsim", *command.split()], check=True)
+    assert cli(*command.split()) == 0
     assert list(tmp_path.rglob("*.html"))
 
 
