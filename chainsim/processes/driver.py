@@ -30,7 +30,7 @@ from chainsim.simulation.devices.cpu import CLIENTS, CONSENSUS, OWN, SENDER_LIMI
 from chainsim.simulation.effect_records import RECORDS, SignedMessages
 from chainsim.simulation.processor import OF_CLIENTS
 from chainsim.simulation.user import Answer, User
-from chainsim.trace.records import Certified, NodeChanged, Persisted, Reached, Record
+from chainsim.trace.records import Certified, EpochRestored, NodeChanged, Persisted, Reached, Record
 from consensus.crypto import Signer
 from consensus.effects import Broadcast, Claim, Compact, Effect, Milestone, Persist, Send, TimerKey
 from consensus.encoding import encode
@@ -149,6 +149,8 @@ class Driver:
         if found.repaired:
             self._record(Reached(at_us, self.id, "disk-repaired", 0, 0, b"", found.repaired))
         self._act(self._handle(Boot(self.clock_us(self.now_us()), found.log, found.blocks)))
+        if isinstance(self.node, Validator) and (found.log or found.blocks):
+            self._record(EpochRestored(self.now_us(), self.id, self.node.committee.epoch))
 
     async def run(self) -> None:
         """Handles events until cancelled. Raises ``OSError`` if the disk fails."""

@@ -25,6 +25,7 @@ from chainsim.trace.records import (
     CertificatesShown,
     Certified,
     Claimed,
+    EpochRestored,
     Executed,
     Installed,
     Proposed,
@@ -227,7 +228,7 @@ class Reader:
         self._frames: Final = Frames(MAX_ENTRY_BYTES)
         self._entries: Final = msgspec.msgpack.Decoder(_Packed | Note)
         self._records: Final = msgspec.msgpack.Decoder(
-            AnyRecord | CertificatesShown | Certified | Claimed | _Proposed
+            AnyRecord | CertificatesShown | Certified | Claimed | EpochRestored | _Proposed
         )
         certificate: Any = protocol.certificate
         message: Any = protocol.message

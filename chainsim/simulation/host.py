@@ -20,7 +20,15 @@ from chainsim.simulation.outcome_watch import OutcomeWatch
 from chainsim.simulation.processor import Processor, dead_handler, no_fast_path
 from chainsim.simulation.scheduler import NEVER_US
 from chainsim.simulation.user import Order, User
-from chainsim.trace.records import KeyReplaced, NodeChanged, Reached, Rebooted, Recovered, VotesLost
+from chainsim.trace.records import (
+    EpochRestored,
+    KeyReplaced,
+    NodeChanged,
+    Reached,
+    Rebooted,
+    Recovered,
+    VotesLost,
+)
 from chainsim.trace.records.transient import MessageHandled, MessageRefused, VariantHandled
 from consensus import effects as do
 from consensus.accountability.rejections import DAMAGED, Rejection
@@ -149,6 +157,7 @@ class SimHost(Processor):
         if effects:
             self._finish(now_us, effects)
         if isinstance(self.node, Validator) and (contents.log or contents.blocks):
+            self._world.recorder.detail(EpochRestored(now_us, self.id, self.node.committee.epoch))
             self._world.recorder.detail(_recovered_record(now_us, self.node))
         if self.kind == "client":
             self._resubmit(now_us)

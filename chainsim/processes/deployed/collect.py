@@ -286,9 +286,7 @@ class Collection:
         """The state of all nodes at the end of the traces, as a simulation would report it."""
         at_us = self._end_us - self._origin_us
         nodes = {
-            history.node: replace(
-                history.status, up=self._is_up(history.node), executed=history.height
-            )
+            history.node: replace(history.final_status(), up=self._is_up(history.node))
             for history in self.validators
         }
         stopped = {history.node for history in self.validators if history.snapshot is not None}

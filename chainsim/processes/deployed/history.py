@@ -81,6 +81,14 @@ class History:
         """Whether a trace file ends without a shutdown, as after a kill or a power cut."""
         return self._clean != self._all_journals
 
+    def final_status(self) -> NodeStatus:
+        """The validator's status at the end of its trace.
+
+        Only a shutdown reports the status last. Otherwise records may follow the last report, so
+        the height comes from those, and the time-out, which they may have changed, is unknown."""
+        timeout_us = 0 if self.snapshot is None else self.status.request_timeout_us
+        return replace(self.status, executed=self.height, request_timeout_us=timeout_us)
+
     def close_settled(self, executed: Container[int], unrecorded: Iterable[int]) -> None:
         """Fills ``lost_results`` with the requests that have ended without a result in the trace.
 

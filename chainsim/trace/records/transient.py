@@ -72,6 +72,13 @@ class KeyReplaced(Record, frozen=True, tag="key-replaced"):
     public_key: bytes
 
 
+class EpochRestored(Record, frozen=True, tag="epoch-restored"):
+    """A validator has booted into ``epoch``, which need not be the last one that its trace shows:
+    a crash can fall between the durable change of epoch and the record ``epoch-entered``."""
+
+    epoch: int
+
+
 class Recovered(Record, frozen=True, tag="recovered"):
     """The state that a validator has rebuilt from its disk."""
 
