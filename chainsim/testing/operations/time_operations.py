@@ -132,7 +132,11 @@ class TimeOperations(Readings, ABC):
         refuse_if_no_such_request(event, filters, self.records)
         error = self._not_reached(f"{watch} wasn't reached", within_us)
         earlier = [record for record in self.records[:earlier_records] if watch.matches(record)]
-        if earlier:
+        if watch.met_by:
+            error.add_note(
+                f"It occurred {len(watch.met_by)} of {count} times since this wait began."
+            )
+        elif earlier:
             when = seconds(earlier[-1].at_us)
             error.add_note(f"It last occurred at {when}, before this wait for the next one began.")
         if event in OF_CLIENTS and filters.node and self._host(filters.node).kind != "client":

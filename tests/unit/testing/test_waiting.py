@@ -228,6 +228,16 @@ def test_every_private_name_that_is_read_from_trio_is_checked():
     assert private - checked == {"_current_frames"}  # that one is Python's
 
 
+def test_a_time_out_counts_only_the_events_since_the_wait_began():
+    c = cluster()
+    c.submit("a")
+    c.run_until("final")
+    c.submit("b")
+    with pytest.raises(NotReached, match="It occurred 1 of 2 times") as caught:
+        c.run_until("final", count=2, within="1s")
+    assert not any("It last occurred" in note for note in caught.value.__notes__)
+
+
 def test_a_time_out_says_that_the_event_is_past_or_belongs_to_a_client():
     c = cluster()
     c.crash("r1")
