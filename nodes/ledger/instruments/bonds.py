@@ -137,21 +137,31 @@ def _whole_periods(series: Series) -> tuple[tuple[Fraction, Fraction], ...]:
     return tuple(whole)
 
 
-def _payments(series: Series, settlement: date, ex_coupons: int) -> list[tuple[Fraction, Fraction]]:
-    """The buyer's coupons, as (years since the previous one, payment per 100 of face)."""
+@lru_cache(maxsize=1 << 8)
+def _whole_flows(series: Series) -> tuple[tuple[Decimal, Decimal], ...]:
+    """``_whole_periods`` as decimals, with regular periods in place of years. For a long bond,
+    this conversion takes longer than the discounting, so it is done only once."""
+    frequency = conventions(series).frequency
+    return tuple(
+        (decimal_of(years * frequency), decimal_of(coupon))
+        for years, coupon in _whole_periods(series)
+    )
+
+
+def _next_payment(series: Series, settlement: date, ex_coupons: int) -> tuple[Fraction, Fraction]:
+    """The next coupon, as (years until it is paid, what the buyer gets per 100 of face)."""
     terms, index = conventions(series), _current_period_number(series, settlement) - 1
-    payments = list(_whole_periods(series)[index:])
-    payments[:ex_coupons] = [(years, Fraction(0)) for years, _ in payments[:ex_coupons]]
-    period, (years, payment) = periods(series)[index], payments[0]
+    period, (years, coupon) = periods(series)[index], _whole_periods(series)[index]
     elapsed = period.years(terms.yield_day_count or terms.day_count, period.start, settlement)
-    payments[0] = years - elapsed, payment
-    return payments
+    return years - elapsed, Fraction(0) if ex_coupons else coupon
 
 
 def _flows(series: Series, settlement: date, ex_coupons: int) -> list[tuple[Decimal, Decimal]]:
     """The buyer's cash flows, as (periods since the previous flow, payment per 100 of face)."""
-    frequency, payments = conventions(series).frequency, _payments(series, settlement, ex_coupons)
-    flows = [(decimal_of(years * frequency), decimal_of(payment)) for years, payment in payments]
+    years, coupon = _next_payment(series, settlement, ex_coupons)
+    first = decimal_of(years * conventions(series).frequency), decimal_of(coupon)
+    flows = [first, *_whole_flows(series)[_current_period_number(series, settlement) :]]
+    flows[:ex_coupons] = [(wait, Decimal(0)) for wait, _ in flows[:ex_coupons]]
     flows[-1] = flows[-1][0], CONTEXT.add(flows[-1][1], HUNDRED)
     return flows
 
@@ -162,13 +172,13 @@ def _in_simple_last_period(series: Series, settlement: date) -> bool:
 
 
 def _last_period_price(series: Series, day: date, yield_pct: Decimal, ex_coupons: int) -> Decimal:
-    ((years, coupon),) = _payments(series, day, ex_coupons)
+    years, coupon = _next_payment(series, day, ex_coupons)
     dirty = (100 + coupon) / (1 + Fraction(yield_pct) / 100 * years)
     return decimal_of(dirty - accrued_e4(series, day, ex_coupons) / UNIT_E4)
 
 
 def _last_period_yield(series: Series, day: date, price: Decimal, ex_coupons: int) -> Decimal:
-    ((years, coupon),) = _payments(series, day, ex_coupons)
+    years, coupon = _next_payment(series, day, ex_coupons)
     dirty = Fraction(price) + accrued_e4(series, day, ex_coupons) / UNIT_E4
     if price > 0 and dirty > 0 and years > 0:
         yield_pct = decimal_of(((100 + coupon) / dirty - 1) / years * 100)
