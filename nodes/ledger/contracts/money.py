@@ -93,7 +93,8 @@ class Money(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 def _exact(number: object) -> Decimal:
-    if not isinstance(number, Decimal | int | str):
+    # Each ``Money`` passes here, and building a union with ``|`` costs far more than the test.
+    if not isinstance(number, (Decimal, int, str)):
         raise TypeError(f'expected an int, or a Decimal such as Decimal("0.1"), got {number!r}')
     if not (exact := Decimal(number)).is_finite():
         raise ValueError(f"expected a finite number, got {exact}")

@@ -84,9 +84,9 @@ def with_sorted_sets(value: Any) -> object:
     """A copy of a value for msgspec to encode, with a sorted list for each set, whose own order
     differs between processes. msgspec could sort sets too, but only together with dicts. That loses
     the order of a dict, and fails unless its keys are strings."""
-    if isinstance(value, set | frozenset):
+    if isinstance(value, (set, frozenset)):
         return sorted(map(with_sorted_sets, value), key=msgspec.json.encode)
-    if isinstance(value, list | tuple):
+    if isinstance(value, (list, tuple)):
         return list(map(with_sorted_sets, value))
     if isinstance(value, dict):
         return {key: with_sorted_sets(item) for key, item in value.items()}
