@@ -24,7 +24,9 @@ from scenarios.workload.prices import Prices
 from scenarios.workload.script import Script
 from scenarios.workload.verbs import Verbs
 
-FOLLOWED: Final = ("DAY_OPEN", "FX_FIX", "PRICE_FIX", "AUCTION_", "OFFER_", "COMMODITY_MINT")
+_DAILY: Final = ("DAY_OPEN", "FX_FIX", "PRICE_FIX")
+"""The transaction types that the workloads ``days`` and ``prices`` send."""
+FOLLOWED: Final = (*_DAILY, "AUCTION_", "OFFER_", "COMMODITY_MINT")
 """The prefixes of the transaction types that decide what is issued, and at which rates."""
 
 
@@ -96,5 +98,9 @@ def _steps(workload: Workload, context: Context, types: tuple[str, ...]) -> Iter
     elif isinstance(workload, Onboarding):
         if "PARTY_REGISTER" in types:
             yield from workload.submissions(context)
-    elif isinstance(workload, Days | Auction | Commodity | Coupons | Prices | Verbs):
+    elif isinstance(workload, Days | Prices):
+        # Years of daily prices take seconds to plan, and most callers ask for other types.
+        if any(name.startswith(types) for name in _DAILY):
+            yield from workload.submissions(context)
+    elif isinstance(workload, Auction | Commodity | Coupons | Verbs):
         yield from workload.submissions(context)

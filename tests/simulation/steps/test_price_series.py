@@ -11,10 +11,13 @@ from chainsim.api.loading import load
 from chainsim.support.exit_codes import Refused
 from nodes.ledger import transactions as tx
 from scenarios.loader import load_text, resolved_toml
+from scenarios.loading.cross_field_rules.planned_issues import outline
+from scenarios.plan.context import cheap_context
 from scenarios.plan.order import body_of
 from scenarios.plan.submissions import plan_of
 from scenarios.support.rng import Stream
 from scenarios.verbs.planner import Planner
+from scenarios.workload.prices import Prices
 from tests.cases import sized
 from tests.simulation.steps.quoted_market import DAILY_GOLD, DAYS, fix, issue, market, sale
 
@@ -85,6 +88,18 @@ def test_a_plan_handles_each_fixing_once_however_many_series_are_replayed(monkey
     planned = [step.verb.spec for step in plan_of(scenario) if step.verb]
     assert {verb.fix for verb in planned} == {"GOLD", "BOND", "EUR"}
     assert Counter(handled) == Counter(planned)
+
+
+@pytest.mark.parametrize(
+    ("types", "count"),
+    [(("PRICE_FIX",), 3), (("FX_", "CLAIM_ADD"), 3), (("CLAIM_ADD",), 0)],
+)
+def test_an_outline_plans_the_prices_only_if_it_is_asked_for_fixings(types, count):
+    rates = prices("EUR", **{"as": "per_usd"})
+    context = cheap_context(load(market(workload=(prices("GOLD"), rates))))
+    indexes = [index for index, _ in outline(context, types)]
+    assert sum(isinstance(context.workloads[index], Prices) for index in indexes) == count
+    assert bool(context.fixing_plans) == bool(count)
 
 
 def test_debt_is_not_fixed_from_its_maturity_on():
