@@ -31,7 +31,8 @@ RECOVERIES_S = {
 """(system, sites, what is lost) -> the median time to recover."""
 CRASH_S = 5
 NO_QUORUM_S = 5
-SEEDS = range(1, 21)
+SEEDS = range(1, 201)
+"""Elections are random, so the median of only 20 seeds varies by tens of per cent."""
 
 
 def results(system: str, sites: str, *settings: str) -> list[records.Final]:
