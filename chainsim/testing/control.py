@@ -408,7 +408,8 @@ class Cluster(RequestOperations):
         if self._invariants and self._stepper.now_us < 0:
             text = "always was never evaluated: let this cluster run"
             flaws.append(Oversight(self._oversights.created, text))
-        return review._replace(flaws=flaws)
+        sends = self._unread_sends.complaints(self._stepper.history.messages)
+        return Review(flaws, [*review.faults, *sends])
 
     # -- saving -----------------------------------------------------------------------
 

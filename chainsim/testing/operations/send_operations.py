@@ -18,6 +18,7 @@ from chainsim.support.text.prose import join_with_and
 from chainsim.testing.arguments.faults import flatten_arguments
 from chainsim.testing.crafting.defaults import Defaults, Fields, OwnMessages
 from chainsim.testing.crafting.fields import message_type, read_fields
+from chainsim.testing.crafting.unread_sends import UnreadSends
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.operations.timer_operations import TimerOperations
 from chainsim.testing.stepping.messages import MessageRow, after_handling, message_row
@@ -45,6 +46,10 @@ class SendOperations(TimerOperations):
     def _own_messages(self) -> OwnMessages:
         return OwnMessages()
 
+    @cached_property
+    def _unread_sends(self) -> UnreadSends:
+        return UnreadSends()
+
     @property
     def _has_sent_messages(self) -> bool:
         return any(isinstance(fault, SendMessage) for fault in self._recording.faults)
@@ -55,19 +60,36 @@ class SendOperations(TimerOperations):
         return self._craft(what, from_, fields)
 
     @overload
-    def send(self, what: Template, /, *, from_: str = "", to: str, **fields: Any) -> MessageRow: ...
+    def send(
+        self, what: Template, /, *, from_: str = "", to: str, optional: bool = False, **fields: Any
+    ) -> MessageRow: ...
 
     @overload
     def send(
-        self, what: Template, /, *, from_: str = "", to: list[str] | tuple[str, ...], **fields: Any
+        self,
+        what: Template,
+        /,
+        *,
+        from_: str = "",
+        to: list[str] | tuple[str, ...],
+        optional: bool = False,
+        **fields: Any,
     ) -> list[MessageRow]: ...
 
     def send(
-        self, what: Template, /, *, from_: str = "", to: str | Sequence[str] = (), **fields: Any
+        self,
+        what: Template,
+        /,
+        *,
+        from_: str = "",
+        to: str | Sequence[str] = (),
+        optional: bool = False,
+        **fields: Any,
     ) -> MessageRow | list[MessageRow]:
         """Hand a message to validators, and return its row (for a list ``to``, its rows) once they
         have handled it. ``what`` is a type, or a row of ``messages`` to alter. Omitted fields get
         the sender's values. Each validator whose key signs counts as Byzantine from then on.
+        Unless it is ``optional``, the message must be accepted, or the test must read its outcome.
 
         Fields have the names of ``row.message``; ``round`` and ``height`` work too. Lists of signed
         parts, such as ``prepares``, take rows and the results of ``craft``. Further:
@@ -104,14 +126,20 @@ class SendOperations(TimerOperations):
             )
         signers = tuple(sorted(writer.signers))
         fault = SendMessage(at=self.now_us + 1, to=receivers, message=recipe, signers=signers)
-        rows = self._deliver(fault, message)
+        by_flight = self._deliver(fault, message)
+        rows = list(by_flight.values())
         is_dated_here = isinstance(fields.get("batch"), list | tuple) or (
             isinstance(what, str) and "batch" not in fields
         )
         if is_dated_here and isinstance(message, Proposal):
             self._require_block_due(message, rows)
         self._build_on(message, rows)
-        return rows[0] if isinstance(to, str) else rows
+        watched = []
+        for flight, row in by_flight.items():
+            if not optional:
+                self._unread_sends.note_sent(flight, row)
+            watched.append(self._stepper.history.messages.watched(flight, row))
+        return watched[0] if isinstance(to, str) else watched
 
     # Making a message
 
@@ -220,13 +248,14 @@ class SendOperations(TimerOperations):
                 raise WrongUse(f"{node} is down or paused, so it can't take a message: heal it")
         return receivers
 
-    def _deliver(self, fault: SendMessage, message: Message) -> list[MessageRow]:
-        """Inject ``fault``, and run until its receivers have handled the message and answered."""
+    def _deliver(self, fault: SendMessage, message: Message) -> dict[int, MessageRow]:
+        """Inject ``fault``, and run until its receivers have handled the message and answered.
+        Return the rows by flight, in the order of the receivers."""
         stepper = self._stepper
         stepper.follow_outcomes()
         # If the fault needs a replay of the run, that gives at least as many records again.
         handled_read = len(stepper.history.messages.handled)
-        self._inject([fault], required=[fault])
+        self._inject([fault], required=())  # ``UnreadSends`` judges its effect
         handled = stepper.history.messages.handled
         flights = self._simulation.world.faults.courier().flights
         row = partial(message_row, self.now_us, message.sender, message=message, fate="delivered")
@@ -249,8 +278,7 @@ class SendOperations(TimerOperations):
         for _ in range(2):
             hosts = (host for host in map(self._host, fault.to) if host.up and not host.paused)
             self._run(max([self.now_us, *(host.occupied_until_us for host in hosts)]))
-        by_receiver = {row.to: row for row in rows.values()}
-        return [by_receiver[node] for node in fault.to]
+        return {flights[node]: rows[flights[node]] for node in fault.to}
 
     def _require_block_due(self, proposal: Proposal, rows: Sequence[MessageRow]) -> None:
         """Raise ``WrongUse`` if a block was refused for the time that the kit gave it. That is the

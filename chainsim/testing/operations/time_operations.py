@@ -49,8 +49,8 @@ class TimeOperations(Readings, ABC):
     has_ended: bool
     """Whether ``run`` has taken the scenario to its end."""
     has_failed_liveness: bool
-    has_deceived_client: bool
     """Whether the last ``check`` has found a violation of liveness."""
+    has_deceived_client: bool
     cut_short: bool
     """Whether a time-out or an interrupt has stopped the simulation."""
     unmet_limits: dict[ExpectMetric, ExpectationLine]

@@ -27,9 +27,9 @@ _FOLLOWED: Final = frozenset((Executed, Installed, FinalRecord, NodeChanged))
 class History:
     """The trace records of a cluster, and the chains and request results derived from them."""
 
-    def __init__(self) -> None:
+    def __init__(self, read_flights: set[int]) -> None:
         self.records: Final[list[Record]] = []
-        self.messages: Final = MessageTable(self.records)
+        self.messages: Final = MessageTable(self.records, read_flights)
         self.final: Final[list[tuple[str, int]]] = []
         """The party and number of each request whose result its client has accepted, in order."""
         self.replayed: Final[list[Reached]] = []

@@ -6,8 +6,10 @@ messages.
 
 import sys
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from chainsim.simulation.faults.sending.courier import is_sent_by_fault
 from chainsim.support.text.hints import raise_unknown_attribute
 from chainsim.trace.records import MessageMoved, Record
 from chainsim.trace.records.transient import MessageHandled
@@ -78,6 +80,20 @@ def after_handling(row: MessageRow, handled: MessageHandled) -> MessageRow:
     )
 
 
+class _WatchedRow(MessageRow):
+    """The row of a message that the test has sent. It notes when the test reads the outcome."""
+
+    on_read: Callable[[], None]
+
+    def __getattribute__(self, name: str) -> Any:
+        if name in ("outcome", "reason", "kept_for") and "on_read" in vars(self):  # a copy has none
+            self.on_read()
+        return super().__getattribute__(name)
+
+    def __repr__(self) -> str:
+        return repr(MessageRow._make(self))
+
+
 class _Rows(list[MessageRow]):
     """A list that knows whether a test has changed it."""
 
@@ -106,8 +122,10 @@ class MessageTable:
     same list again, unless the test has kept or changed it.
     """
 
-    def __init__(self, records: list[Record]) -> None:
+    def __init__(self, records: list[Record], read_flights: set[int]) -> None:
         self._records: Final = records
+        self.read_flights: Final = read_flights
+        """The flights of the test's own messages whose outcome it has read."""
         self.handled: Final[list[MessageHandled]] = []
         """The outcomes so far, which are no part of the trace."""
         self._forget_rows()
@@ -133,10 +151,20 @@ class MessageTable:
             # An outsider's forgery has no flight, and no row.
             position = self._positions.get(handled.flight) if handled.flight else None
             if position is not None:
-                self._rows[position] = after_handling(self._rows[position], handled)
+                # The copy keeps this update from counting as a reading by the test.
+                row = after_handling(MessageRow._make(self._rows[position]), handled)
+                is_own = is_sent_by_fault(handled.flight)
+                self._rows[position] = self.watched(handled.flight, row) if is_own else row
         self._handled_read = len(self.handled)
         self._rows.is_changed = False
         return self._rows
+
+    def watched(self, flight: int, row: MessageRow) -> MessageRow:
+        """Return the ``row`` of one of the test's own messages, in a form that notes when the test
+        reads its outcome."""
+        copy = _WatchedRow._make(row)
+        copy.on_read = partial(self.read_flights.add, flight)
+        return copy
 
     def _add(self, move: MessageMoved) -> None:
         rows, positions = self._rows, self._positions

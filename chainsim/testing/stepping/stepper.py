@@ -46,6 +46,8 @@ class Stepper:
         """Whether an exception has passed through the simulation."""
         self.ledgers_read: Final[set[str]] = set()
         """The validators whose ledgers the test has read; ``Cluster`` clears it when it waits."""
+        self._read_flights: Final[set[int]] = set()
+        """The set ``MessageTable.read_flights``, which must outlast a replay of the run."""
         self._is_stopping = False
         self._build()
 
@@ -132,7 +134,7 @@ class Stepper:
 
     def _build(self) -> None:
         recorder = Recorder()
-        self.history = History()
+        self.history = History(self._read_flights)
         kinds: tuple[type[Record], ...] = MILESTONES
         if self._messages:
             kinds += (MessageMoved,)

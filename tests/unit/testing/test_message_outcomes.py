@@ -171,7 +171,7 @@ def test_a_corrupted_message_has_a_bad_signature_but_is_no_forgery():
     decide(c, 1)
     assert "bad-signature" in [row.reason for row in c.messages]
     assert c.rejected == {}
-    c.send("commit", from_="r2", to="r1", height=2, signature=b"x" * 64)
+    c.send("commit", from_="r2", to="r1", height=2, signature=b"x" * 64, optional=True)
     assert c.rejected == {"bad-signature": 1}
 
 

@@ -26,9 +26,9 @@ def unjustified_proposal(protocol):
     c.hold("commit")
     c.submit("a")
     c.run_for("200ms")
-    c.send("commit", from_="outsider", to="r2")
+    c.send("commit", from_="outsider", to="r2", optional=True)
     c.send("round-change", from_="r1", to="r3")
-    c.send("proposal", from_="r1", to="r2", round=1)
+    c.send("proposal", from_="r1", to="r2", round=1, optional=True)
     is_safe = all(check.ok for check in c.result().checks if check.name == "valid-proposals")
     assert is_safe == (protocol is not Gullible)
     return c.scenario
@@ -86,7 +86,7 @@ def test_the_calls_of_a_send_do_not_grow_with_earlier_ones():
     def calls_of_sends(count):
         with cProfile.Profile() as profile:
             for _ in range(count):
-                c.send("prepare", from_="r2", to="r1")
+                assert c.send("prepare", from_="r2", to="r1").outcome in ("kept", "ignored")
         return pstats.Stats(profile).total_calls
 
     calls_of_sends(5)

@@ -97,7 +97,7 @@ def test_a_crafted_quorum_decides_a_block_without_an_alarm(protocol):
     c.submit("a")
     c.send("pre-prepare", from_="r0", to="r1", batch=["a"])
     for kind in ("prepare", "commit"):
-        for sender in ("r0", "r2", "r3"):
+        for sender in ("r2", "r3"):
             c.send(kind, from_=sender, to="r1")
     assert c.history("r1") == ("a",)
     assert_sound(c)
@@ -113,7 +113,8 @@ def test_two_crafted_quorums_are_reported_as_a_fork(protocol):
         c.send("pre-prepare", from_="r0", to=node, batch=[label])
         for kind in ("prepare", "commit"):
             for sender in ("r0", "r3"):
-                c.send(kind, from_=sender, to=node)
+                # PBFT refuses its leader's PREPARE.
+                c.send(kind, from_=sender, to=node, optional=protocol == "pbft")
     with pytest.raises(CheckFailed, match="agreement"):
         c.check("safety")
     assert c.result().fork.culprits == ("r0", "r3")
@@ -166,7 +167,8 @@ def test_a_checkpoint_is_by_default_the_true_one(protocol):
 def test_a_false_checkpoint_of_a_quorum_is_not_held_against_its_receiver(protocol):
     c = cluster(protocol=protocol)
     for sender in ("r0", "r2", "r3"):
-        c.send("checkpoint", from_=sender, to="r1", height=16, digest=OTHER)
+        row = c.send("checkpoint", from_=sender, to="r1", height=16, digest=OTHER)
+        assert row.reason == "future-height"
     c.run_until(lambda c: c.replica("r1").fetching)
     c.run_for("10ms")
     assert_sound(c)
@@ -302,10 +304,10 @@ def test_only_a_validator_whose_key_signs_something_new_is_faulty():
     true = next(row for row in c.messages if (row.type, row.from_) == ("commit", "r2"))
     assert c.send(true, to="r1").reason == "accepted"
     assert signers(c) == ()
-    c.send("commit", from_="r3", to="r1", signature=b"")
+    assert c.send("commit", from_="r3", to="r1", signature=b"").reason == "bad-signature"
     assert signers(c) == ()
     parts = votes(c, "r1", "r2") + votes(c, "r0", digest=OTHER)
-    c.send("round-change", from_="r3", to="r1", prepares=parts)
+    assert c.send("round-change", from_="r3", to="r1", prepares=parts).reason == "mismatched-vote"
     assert signers(c) == ("r0", "r3")
 
 
@@ -433,7 +435,7 @@ def test_a_proposal_before_the_block_period_says_how_long_to_wait():
 def test_a_test_that_only_sends_passes_a_bare_check(protocol, senders):
     c = cluster(protocol=protocol)
     for sender in senders:
-        c.send("commit", from_=sender, to="r1")
+        assert c.send("commit", from_=sender, to="r1").reason == "awaits-proposal"
     assert not c.check().chain
 
 

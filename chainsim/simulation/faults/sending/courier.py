@@ -12,7 +12,7 @@ from chainsim.simulation.faults.sending.archive import Archive
 from chainsim.simulation.faults.sending.recipes import RecipeError, RecipeReader
 from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.host import SimHost
-from chainsim.simulation.scheduler import COUNTER_SHIFT, MESSAGE, RECEIVER_SHIFT
+from chainsim.simulation.scheduler import COUNTER_SHIFT, INSTANCE_SHIFT, MESSAGE, RECEIVER_SHIFT
 from chainsim.trace.records import Sent
 from consensus.messages import Message
 from consensus.types import NodeId
@@ -21,6 +21,11 @@ from scenarios.faults.primitives import Hand
 
 _FIRST_EVENT: Final = 3 << 34
 """The start of the event numbers of deliveries, above those that an outsider uses."""
+
+
+def is_sent_by_fault(flight: int) -> bool:
+    """Whether ``flight``, the id of a message's way to one receiver, is that of a ``Courier``."""
+    return _FIRST_EVENT << COUNTER_SHIFT < flight << RECEIVER_SHIFT < 1 << INSTANCE_SHIFT
 
 
 class Courier:
