@@ -455,7 +455,8 @@ def idle_standby_changes_nothing(trial: Trial) -> Iterator[str]:
 def stranded_party_moves(trial: Trial) -> Iterator[str]:
     """A party with a standby site is not left waiting in a city that the only fault has taken out.
     A partition takes out the side with fewer validators."""
-    fault, *others = trial.market["faults"]
+    # A crafted message takes no node out.
+    fault, *others = (fault for fault in trial.market["faults"] if fault["kind"] != "send-message")
     start_us, length_us = parse_duration(fault["at"]), parse_duration(fault["for"])
     targets = fault["groups"][0] if "groups" in fault else fault.get("nodes", [])
     validators = trial.market["validators"]
@@ -561,15 +562,15 @@ def downtime_covers_what_requests_met(trial: Trial) -> Iterator[str]:
 
 
 def only_forgeries_are_rejected(trial: Trial) -> Iterator[str]:
-    """Validators reject no more than an outsider has sent, and nothing without one."""
-    lines = [line for line in trial.summary.faults if line.kind == "outsider"]
+    """Validators reject no more than the faults have forged, and nothing without such a fault."""
+    lines = [line for line in trial.summary.faults if line.kind in ("outsider", "send-message")]
     sent = sum(count for line in lines for count in line.touched.values())
     rejected = sum(trial.summary.rejected.values())
     yield _unless(rejected <= sent, f"{rejected} rejections of {sent} forgeries")
 
 
 def checks_pass(trial: Trial) -> Iterator[str]:
-    """All faults end, apart from one divergence and an outsider, and no node is Byzantine."""
+    """All faults end, apart from one divergence and an outsider, and at most one node is faulty."""
     for check in trial.summary.checks:
         yield _unless(check.ok, f"{check.name}: {check.detail}")
 
@@ -640,6 +641,7 @@ def surveyed_market(seed: int) -> Table:
         has_outsider=seed % 10 in (3, 4),
         has_view_change=seed % 5 in (1, 4),
         has_early_timer=seed % 10 == 9,
+        has_crafted_message=seed % 9 in (0, 1),
         has_addressed_steps=seed % 7 in (2, 3),
         has_leaders=seed % 11 in (0, 5, 7),
         has_configure=seed % 20 in (7, 10, 19),

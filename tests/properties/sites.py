@@ -9,6 +9,7 @@ from datetime import date, timedelta
 
 from scenarios.support.rng import Stream
 from tests.properties.settlement_markets import HOUR, START, Table
+from tests.properties.site_messages import crafted_message
 
 PROTOCOLS = ("pbft", "qbft", "raft")
 CITIES = ("north", "south", "east", "west", "hill")
@@ -27,6 +28,7 @@ def site_market(
     has_outsider: bool = False,
     has_view_change: bool = False,
     has_early_timer: bool = False,
+    has_crafted_message: bool = False,
     has_addressed_steps: bool = False,
     has_leaders: bool = False,
     has_configure: bool = False,
@@ -79,6 +81,9 @@ def site_market(
         market["faults"].append(_view_change(Stream(seed, "sites/change-view"), market))
     if has_early_timer:
         market["faults"].append(_early_timer(Stream(seed, "sites/fire-timer"), protocol))
+    if has_crafted_message and protocol != "raft":
+        own = Stream(seed, "sites/send-message")
+        market["faults"].append(crafted_message(own, market, own.between(OPENS, CLOSES - 10)))
     if seed % 2:
         market["expect"]["checks"] = ["tests.own_checks:Bookkeeper"]
     if seed % 16 < 2:
