@@ -122,6 +122,8 @@ class Cluster(RequestOperations):
         """The names of the predicates of ``always`` that have failed."""
         self._failures_of_invariants: Final[list[str]] = []
         """A text "NAME at TIME" for each failed predicate, which goes into the saved scenario."""
+        self._invariant_failed_us: int | None = None
+        """The time of the first of those failures."""
         self._invariants = []
         self._predicates = Predicates()
         self._oversights = Oversights()
@@ -204,6 +206,8 @@ class Cluster(RequestOperations):
                 # ``Exception``. An error such as a ``KeyError`` is a bug in the predicate.
                 if isinstance(error, CheckFailed) or not isinstance(error, Exception):
                     name, when = name_of(predicate), self._moment()
+                    if not self.failed_invariants:
+                        self._invariant_failed_us = self._simulation.world.now_us
                     self.failed_invariants.append(name)
                     self._failures_of_invariants.append(f"{name} at {when}")
                 raise
@@ -415,8 +419,9 @@ class Cluster(RequestOperations):
 
     @property
     def scenario(self) -> Scenario:
-        """A scenario that reproduces all operations and ends now. It also expects the limits that
-        failed in the last ``check``, and the check ``specification`` if that has failed."""
+        """A scenario that reproduces all operations and ends now. It also expects the limits and
+        true results that the last ``check`` missed, and the check ``specification`` if that has
+        failed."""
         scenario = self._recording.up_to(self.now_us)
         limits = dict.fromkeys((*scenario.expect.metric, *self.unmet_limits))
         expect = replace(scenario.expect, metric=tuple(limits))
@@ -427,7 +432,10 @@ class Cluster(RequestOperations):
         if self._stepper.has_left_specification():  # ``chainsim run`` checks it only on request
             expect = replace(expect, specification=True)
         if self._failures_of_invariants:
-            expect = replace(expect, failed_invariants=tuple(self._failures_of_invariants))
+            failures, at_us = tuple(self._failures_of_invariants), self._invariant_failed_us
+            expect = replace(expect, failed_invariants=failures, invariant_failed_at=at_us)
+        if self.has_deceived_client:  # ``chainsim run`` would otherwise only warn
+            expect = replace(expect, true_results=True)
         return replace(scenario, expect=expect)
 
     def reproduces(self) -> bool:

@@ -168,6 +168,13 @@ class Expect(Table, frozen=True, kw_only=True):
     failed_invariants: tuple[str, ...] | None = None
     """Written by the test kit: each predicate of ``always`` that failed in the test that saved this
     run, with the time. Only that test can evaluate it, so a run names it with the verdict ``!``."""
+    invariant_failed_at: Duration | None = None
+    """Written by the test kit: the time of the first of ``failed_invariants``, which the run's
+    timeline marks."""
+    true_results: bool | None = None
+    """Whether ``client-history`` also fails for a false result of an entry node or a diverged
+    validator, or one that no honest validator ever executes. The test kit writes it into a saved
+    run in which a client was deceived."""
 
     @property
     def limited_figures(self) -> tuple[str, ...]:

@@ -5,7 +5,7 @@ after another one was confirmed comes after it in the chain. A client refuses a 
 its queue is full. The client never reuses a sent request's number, and abandons a sent request only
 after losing its disk. A false result from a client's own Byzantine entry node is only a warning,
 because the client has chosen to trust that node. A false result that the fault ``diverge``
-explains is also only a warning.
+explains is also only a warning. With ``expect.true_results``, both are violations.
 
 More than f Byzantine validators can confirm a true result before any honest one has its block. Such
 a result is judged when that block arrives.
@@ -184,7 +184,13 @@ class ClientHistory(BlockProperty):
         )
 
     def at_end(self, end: RunEnd) -> None:
-        """Report the results that clients confirmed on an abandoned branch of a fork."""
+        """Report the results that clients confirmed on an abandoned branch of a fork, and with
+        ``expect.true_results`` those that only Byzantine validators have executed."""
+        if self.context.requires_true_results and end.concluded and not end.interrupted:
+            for height in sorted(self._early):
+                for final in self._early.pop(height):
+                    what = Text("request {}: confirmed, but no honest chain has it", final.number)
+                    self.fail(final.at_us, final.node, height, what)
         clients = {party: node for node, party in self.context.clients.items()}
         for block in filter(None, self.branch.rivals.values()):
             for index, receipt in enumerate(block.receipts):
@@ -200,9 +206,10 @@ class ClientHistory(BlockProperty):
     def _on_final(self, record: Final) -> None:
         outcome = outcome_of(record.result)
         height = outcome.height if outcome else 0
-        if via := self.context.dishonest_entry_node(record.via):
+        may_be_false = not self.context.requires_true_results
+        if may_be_false and (via := self.context.dishonest_entry_node(record.via)):
             self._on_untrusted(record, via, outcome)
-        elif outcome in self._miscalculated:
+        elif may_be_false and outcome in self._miscalculated:
             self._confirmed[record.node].add(record.number)
             self._misled.append(self.context.clients[record.node])
         elif outcome and self._is_early(record, outcome):

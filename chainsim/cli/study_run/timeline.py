@@ -34,6 +34,7 @@ from chainsim.users_protocols.timeline import selection, stored, view, violation
 from chainsim.users_protocols.timeline.collector import Collector
 from chainsim.users_protocols.timeline.steps import Timeline, TimelineStep
 from scenarios.plan.node_names import NodeNames
+from scenarios.tables.expect_spec import Expect
 from scenarios.values.units import UnitError
 
 LINES: Final = 56
@@ -58,7 +59,7 @@ def show_timeline(
         )
     except UnitError as error:
         raise Refused(f"--since, --until: {error}") from None
-    timeline, summary, code = _obtain(folder, until_us)
+    timeline, summary, code = _obtain(folder, scenario.expect, until_us)
     steps = timeline.steps
     # Add the scenario's validators, because a truncated timeline may have no step for some of them.
     lanes = sorted(
@@ -151,12 +152,15 @@ def _shorten_timeline(
     return shown, what, [*lines(shown), *footer]
 
 
-def _obtain(folder: Path, until_us: int | None) -> tuple[Timeline, RunSummary | None, int]:
+def _obtain(
+    folder: Path, expect: Expect, until_us: int | None
+) -> tuple[Timeline, RunSummary | None, int]:
     """Returns a run's timeline, its summary (None if unfinished) and an exit code. The run is
     replayed if it has no saved timeline, or if ``--exec`` is given."""
     path = folder / run_folder.SUMMARY
     try:
         summary = from_json(path.read_bytes()) if path.exists() else None
+        summary = summary and violation.with_failed_invariant(summary, expect)
         path = folder / run_folder.TIMELINE
         if path.exists() and own_protocol.COMMAND.get() is None:
             saved = stored.load(path)
@@ -177,7 +181,8 @@ def _obtain(folder: Path, until_us: int | None) -> tuple[Timeline, RunSummary | 
             raise
         output.note(str(failure))
         return collector.timeline, None, ExitCode.INTERNAL
+    summary = violation.with_failed_invariant(replayed.summary, expect)
     if replayed.equal:
-        return collector.timeline, replayed.summary, ExitCode.OK
+        return collector.timeline, summary, ExitCode.OK
     output.note(f"This is the timeline of a new execution: {replayed}")
-    return collector.timeline, replayed.summary, ExitCode.DIVERGED
+    return collector.timeline, summary, ExitCode.DIVERGED

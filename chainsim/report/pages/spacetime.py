@@ -38,6 +38,7 @@ from chainsim.report.replay.messages import Flight
 from chainsim.report.replay.observed import Observed
 from chainsim.report.replay.recording import Recording
 from chainsim.support.text.names import node_display_name
+from chainsim.users_protocols.timeline.violation import with_failed_invariant
 from consensus.declaration import Declaration
 
 LANE: Final = 17
@@ -129,8 +130,8 @@ def _initial_time_range(observed: Observed) -> tuple[float, float]:
     changes = (moment.at_us for moment in observed.timeline.moments if moment.changes_view)
     faults = observed.summary.effective_faults
     at_us = faults[0].from_us if faults else next(changes, None)
-    if observed.summary.first_violation is not None:
-        at_us = observed.summary.first_violation.at_us
+    if first := with_failed_invariant(observed.summary, observed.scenario.expect).first_violation:
+        at_us = first.at_us
     if at_us is None or not sent or at_us > sent[-1]:
         at_us = sent[0] if sent else 0
     # The window opens 15 ms early and spans INITIAL_MESSAGES messages. It lasts at least 60 ms,

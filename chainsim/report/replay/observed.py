@@ -49,6 +49,7 @@ from chainsim.trace.records import (
     Worked,
 )
 from chainsim.users_protocols.external.commands import exec_flag, may_run
+from chainsim.users_protocols.timeline.violation import with_failed_invariant
 from consensus.declaration import Declaration
 from consensus.declaring.lookup import is_withheld, known
 from consensus.types import Committee, Member
@@ -319,8 +320,8 @@ def _empty_observed(scenario: Scenario, folder: Path, summary: RunSummary) -> Ob
     # Only a sample of the messages is kept, which favours those near these moments.
     moments = [fault.from_us for fault in summary.faults]
     moments += [fault.until_us for fault in summary.faults if fault.until_us is not None]
-    if summary.first_violation is not None:
-        moments.append(summary.first_violation.at_us)
+    if first := with_failed_invariant(summary, scenario.expect).first_violation:
+        moments.append(first.at_us)
     world = world_settings(scenario)
     own_costs = {node: world.machine(node).cpu.weights for node in world.nodes}
     honest = {node.id for node in all_ledger_nodes(scenario)} - summary.byzantine

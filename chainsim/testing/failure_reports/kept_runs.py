@@ -142,19 +142,13 @@ def _verdict(summary: RunSummary, cluster: Savable, *, has_mistake: bool) -> str
     otherwise = "an error ended the test early." if has_mistake else "no property is broken."
     clauses = [f"breaks {', '.join(broken)}"] if broken else []
     if cluster.has_deceived_client and ClientHistory.name not in broken:
-        clauses.append(_deception_clause(summary))
+        # No check of a run compares the values that contracts return.
+        clauses.append("a client was deceived, which only the test checks")
     verdict = f"{'; '.join(clauses)}." if clauses else otherwise
     if excused:
         verdict += " The replay stalls under faults that the test ended without healing."
     stopped = " It was stopped with work left." if summary.ended == "interrupted" else ""
     return head + verdict + stopped
-
-
-def _deception_clause(summary: RunSummary) -> str:
-    """Word a false result that has failed the test, but fails no check of the saved run."""
-    if any(check.name == ClientHistory.name and check.doubt for check in summary.checks):
-        return "a client was deceived, which fails the test but is only a warning in the replay"
-    return "a client was deceived, which only the test checks"
 
 
 def _is_stall_under_own_faults(check: CheckLine, cluster: Savable) -> bool:

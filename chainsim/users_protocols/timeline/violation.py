@@ -7,12 +7,26 @@ that the node took at that time, or whose effects were traced then.
 
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.results.values.summary import ClaimLine, FirstViolation, RunSummary
 from chainsim.users_protocols.timeline.steps import Item, Timeline, TimelineStep
 from consensus.claims import QUORUM_RULES
+from scenarios.tables.expect_spec import Expect
 
 _DISPUTED: Final = {"one-leader-per-term": "elected", "one-prepared-digest": "prepared"}
 """The outcome that a check compares among the nodes, unless that is a decision."""
+
+
+def with_failed_invariant(summary: RunSummary, expect: Expect) -> RunSummary:
+    """Return ``summary`` with the first failure that its timeline should mark. In the saved run of
+    a test, that may be a predicate of ``Cluster.always``, which no check of the run evaluates."""
+    at_us, first = expect.invariant_failed_at, summary.first_violation
+    if at_us is None or not expect.failed_invariants or (first and first.at_us <= at_us):
+        return summary
+    meaning = f"the test saw its invariant fail: {expect.failed_invariants[0]}"
+    failure = FirstViolation(check="always", at_us=at_us, node="", height=0, meaning=meaning)
+    return replace(summary, first_violation=failure)
 
 
 def honest_steps(steps: list[TimelineStep], summary: RunSummary | None) -> list[TimelineStep]:
@@ -75,16 +89,19 @@ def _rival_outcomes(steps: list[TimelineStep], violation: FirstViolation) -> lis
 
 
 def _at_that_time(steps: list[TimelineStep], violation: FirstViolation) -> list[TimelineStep]:
-    """The node's steps that were taken or traced at the time of the violation.
+    """The node's steps that were taken or traced at the time of the violation; if that names no
+    node, those of any.
 
     There may be several, as when one disk sync releases the effects of many steps. Then a step
     that only repeats earlier messages is left out. If some waited for this time with an effect on
     the violation's index, only those remain.
     """
     found, novel = [], []
-    done: set[tuple[str, str, int, str]] = set()
-    for step in (step for step in steps if step.lane == violation.node):
-        actions = {(item.what, item.kind, item.index, item.text) for item in step.actions}
+    done: set[tuple[str, str, str, int, str]] = set()
+    for step in (step for step in steps if violation.node in (step.lane, "")):
+        actions = {
+            (step.lane, item.what, item.kind, item.index, item.text) for item in step.actions
+        }
         times_us = step.at_us, *step.traced_us, *(item.synced_us for item in step.effects)
         if violation.at_us in times_us:
             found.append(step)

@@ -321,8 +321,9 @@ def lines(mishap: str) -> dict[str, ExpectationLine]:
 
 def test_every_key_and_every_figure_has_a_mishap_that_fails_it() -> None:
     # The other keys fail no run: they record a change by hand, or what a test saw.
-    # ``specification`` adds a check, whose failure the keys of safety and liveness judge.
-    others = "changed_by_hand", "states_recovery", "failed_invariants", "specification"
+    # ``specification`` and ``true_results`` add to the checks, which safety and liveness judge.
+    others = "changed_by_hand", "states_recovery", "failed_invariants", "invariant_failed_at"
+    others += "specification", "true_results"
     assert {*KEYS, *others} == set(Expect.__struct_fields__)
     # An escape needs an authority, so test_escapes.py has the bound that it breaks.
     # A shortfall needs a vault, so test_shortfall_stories.py has its bound.

@@ -7,7 +7,6 @@ import pytest
 import chainsim
 from chainsim.contracts import Contract, call
 from chainsim.testing import CheckFailed, cluster
-from chainsim.testing.failure_reports import kept_runs
 from chainsim.testing.stepping.deceptions import deceptions
 
 pytestmark = pytest.mark.slow
@@ -66,18 +65,32 @@ def test_equal_false_replies_of_f_plus_1_validators_are_a_deception(protocol):
     assert (deception.believed.outcome.height, deception.actual.outcome.height) == (1, 2)
 
 
-@pytest.mark.parametrize("via", ["r0", None])
-def test_the_report_of_a_deception_says_that_the_replay_only_warns(via, tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
+@pytest.mark.parametrize(
+    ("via", "is_split"), [("r0", True), (None, True), ("r0", False)], ids=["via", "replies", "fake"]
+)
+def test_the_saved_run_of_a_deception_fails_when_the_client_believes_it(via, is_split, tmp_path):
     c = cluster()
-    split_brain(c)
+    if is_split:
+        split_brain(c)
+    else:
+        c.byzantine("r0", "fake-payment")
     c.submit("a", client="dealer-a", via=via)
-    c.settle()
-    with pytest.raises(CheckFailed, match="deceived: for request") as failure:
+    with pytest.raises(CheckFailed, match="deceived: for request"):
         c.check()
-    assert kept_runs.kept(c, failure.value).endswith(
-        ": a client was deceived, which fails the test but is only a warning in the replay."
-    )
+    c.save(tmp_path / "saved.toml")
+    first = chainsim.run(tmp_path / "saved.toml").summary.first_violation
+    (deception,) = deceptions(c._stepper)
+    assert (first.check, first.at_us) == ("client-history", deception.answer.at_us)
+
+
+def test_a_true_result_of_a_byzantine_entry_node_meets_true_results():
+    c = cluster(settings={"expect.true_results": True})
+    c.byzantine("r3", Harmless, optional=True)
+    c.delay("300ms", "commit", to=["r0", "r1", "r2"])
+    c.submit("a", via="r3")
+    c.run_until("final")
+    c.result()  # this must not judge the result that the honest validators have yet to execute
+    c.check()
 
 
 def test_expecting_a_deception_does_not_excuse_a_fork():

@@ -5,14 +5,16 @@ from types import SimpleNamespace
 
 import pytest
 
+from chainsim import run
+from chainsim.cli.study_run.timeline import show_timeline
 from chainsim.explore.mutants import planted
 from chainsim.results.values.summary import FirstViolation
 from chainsim.runs.replay import replay
-from chainsim.testing import cluster
+from chainsim.testing import CheckFailed, cluster
 from chainsim.users_protocols.timeline import view
 from chainsim.users_protocols.timeline.collector import Collector
 from chainsim.users_protocols.timeline.steps import Item, Timeline, TimelineStep
-from chainsim.users_protocols.timeline.violation import violating_steps
+from chainsim.users_protocols.timeline.violation import violating_steps, with_failed_invariant
 from tests.mutants.counterexamples import COUNTEREXAMPLES
 
 ROWS = {row.name: row for row in COUNTEREXAMPLES}
@@ -47,6 +49,25 @@ def test_the_marked_step_is_the_one_whose_effect_broke_the_rule(name, effect, tm
     (marked,) = violating_steps(collector.timeline, summary)
     assert marked.lane == summary.first_violation.node
     assert effect in {(item.what, item.kind) for item in marked.effects}
+
+
+@pytest.mark.slow
+def test_the_step_after_which_a_predicate_of_always_failed_is_marked(capsys, tmp_path: Path):
+    c, collector = cluster(), Collector()
+    c.always(lambda c: c.heights["r2"] == 0)
+    c.submit("a")
+    with pytest.raises(CheckFailed):
+        c.settle()
+    c.run_for("1s")
+    summary = replay(c.scenario, tmp_path, listen=collector.listen).summary
+    summary = with_failed_invariant(summary, c.scenario.expect)
+    (marked,) = violating_steps(collector.timeline, summary)
+    assert marked.lane == "r2"
+    assert marked.has("decide")
+    c.save(tmp_path / "saved.toml")
+    folder = run(tmp_path / "saved.toml", out=tmp_path / "runs").folder
+    show_timeline(folder, (), None, (None, None), everything=False)
+    assert "··✗· r2" in capsys.readouterr().out
 
 
 def test_a_step_is_marked_for_the_time_of_its_effects_and_not_for_being_the_last():
