@@ -46,7 +46,7 @@ def with_missed_calls(table: SettlementTable, other: SettlementTable) -> Settlem
     linked to the call instead, so that it waits from the time of that call.
     """
     steps = same_steps(table, other)
-    debts = {_debt_key(row) for row in table.rows if row.kind == "debt" and not row.is_void}
+    debts = {debt_key(row) for row in table.rows if row.kind == "debt" and not row.is_void}
     paid_parts = {
         _part_key(row, row.plan.step) for row in table.rows if row.kind == "debt" and row.settled_us
     }
@@ -56,10 +56,10 @@ def with_missed_calls(table: SettlementTable, other: SettlementTable) -> Settlem
         step = steps.get(row.plan.step)
         if step is None or not row.is_of_contract:
             continue
-        if row.kind == "debt" and _debt_key(row) in debts:
+        if row.kind == "debt" and debt_key(row) in debts:
             # The rest doesn't wait for a call that has paid the same part in both runs.
             if _part_key(row, step.step) not in paid_parts:
-                paying_steps[_debt_key(row)] = step
+                paying_steps[debt_key(row)] = step
         else:
             moved[step.step].append(row)
 
@@ -98,18 +98,19 @@ def missed_declarations(table: SettlementTable, other: SettlementTable) -> Itera
             )
 
 
-def _debt_key(row: Movement) -> Hashable:
+def debt_key(row: Movement) -> Hashable:
+    """Identifies the debt of a row in both runs."""
     return business_key(row, 0), row.debtor
 
 
 def _part_key(row: Movement, step: int | None) -> Hashable:
     """Identifies the part of a debt that a step has paid."""
-    return _debt_key(row), step, tuple(row.amounts.values())
+    return debt_key(row), step, tuple(row.amounts.values())
 
 
 def _linked_to_payment(row: Movement, paying_steps: dict[Hashable, RequestRow]) -> Movement:
     is_unpaid_debt = row.kind == "debt" and row.settled_us is None
-    if is_unpaid_debt and (step := paying_steps.get(_debt_key(row))):
+    if is_unpaid_debt and (step := paying_steps.get(debt_key(row))):
         return replace(row, plan=replace(row.plan, step=step.step, at_us=step.due_us))
     return row
 

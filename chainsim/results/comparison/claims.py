@@ -1,15 +1,18 @@
 """Finds what parties are still owed at the end of a run, beyond the run without faults.
 
 A party that has merely failed to pay has gained nothing. So coupons, contracts' debts and plain
-payments that are unpaid count in full, for the creditor and against the debtor.
+payments that are unpaid count in full, for the creditor and against the debtor, whether a verb or a
+contract was to make them.
 """
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from chainsim.results.comparison.one_way import Route, route_of, shortfalls
 from chainsim.results.tables.settlements.movement import Leg, Movement
 from chainsim.results.tables.settlements.table import SettlementTable
+from chainsim.results.values.changes import SmallerPayment
 from chainsim.results.values.money.obligations import FAILURES
 from nodes.ledger.values.records import Party
 
@@ -24,7 +27,29 @@ def unpaid_coupons(table: SettlementTable, baseline: SettlementTable) -> Claims:
     """Return the claims from coupons that are unpaid in ``table``, less those of ``baseline``."""
     claims = _net(table, _legs(filter(_is_open_coupon, table.rows)))
     claims.subtract(_net(baseline, _legs(filter(_is_open_coupon, baseline.rows))))
+    claims.update(_undeclared_coupons(table, baseline))
     return claims
+
+
+def _undeclared_coupons(table: SettlementTable, baseline: SettlementTable) -> Claims:
+    """The claims from the coupons that contracts would have declared in steps that ``table`` has
+    missed. Like a coupon of a day that was never opened, they are still owed."""
+    missed = _declared_coupons(table, is_binding=False)
+    shortfall = _declared_coupons(baseline, is_binding=True)
+    shortfall.subtract(_declared_coupons(table, is_binding=True))
+    return Counter({key: _still_owed(amount, shortfall[key]) for key, amount in missed.items()})
+
+
+def _declared_coupons(table: SettlementTable, *, is_binding: bool) -> Claims:
+    coupons = (row for row in table.rows if row.kind == "coupon" and row.is_declared)
+    return _net(table, _legs(row for row in coupons if row.is_binding == is_binding))
+
+
+def _still_owed(missed: int, shortfall: int) -> int:
+    """The part of a contract's ``missed`` payments that is still lacking at the end. Unlike a verb,
+    a later call may make up for a missed one. Both amounts may be negative."""
+    low, high = sorted((0, shortfall))
+    return min(max(missed, low), high)
 
 
 def open_debts(table: SettlementTable, baseline: SettlementTable) -> Claims:
@@ -34,24 +59,75 @@ def open_debts(table: SettlementTable, baseline: SettlementTable) -> Claims:
     return claims
 
 
-def missed_payments(joined: SettlementTable) -> Claims:
+def missed_payments(
+    joined: SettlementTable, table: SettlementTable, baseline: SettlementTable
+) -> tuple[Claims, list[SmallerPayment]]:
     """Return the claims from plain payments that were due in both runs, but made in only one.
-    ``joined`` has the comparisons. A contract's payment is left out, since its debts say what is
-    owed."""
-    missed, extra = list[Leg](), list[Leg]()
+    ``joined`` is ``table`` with its comparisons.
+
+    A call of a contract is such a payment if it pays from its own sender. A party may also pay less
+    because another party missed a call, or because a call moved less. Only the contract knows
+    whether that is still owed, so those amounts are returned too. The claims then cancel all
+    differences in that contract's one-way payments, so that none passes for a gain.
+    """
+    claims, of_calls = Counter[tuple[str, str]](), Counter[Route]()
+    for row, leg, missed in _missed_legs(joined):
+        route = route_of(row, leg, joined.owner)
+        if not row.is_of_contract:
+            _add_claim(claims, route, missed)
+        elif _is_call_of_payer(row, route):
+            of_calls[route] += missed
+    unexplained = shortfalls(table, baseline)
+    for route, missed in of_calls.items():
+        owed = _still_owed(missed, unexplained[route])
+        _add_claim(claims, route, owed)
+        unexplained[route] -= owed
+    paid_less = _smaller_payments(unexplained)
+    doubtful = {payment.contract for payment in paid_less}
+    for route, amount in unexplained.items():
+        if route.contract in doubtful:
+            _add_claim(claims, route, amount)
+    return claims, paid_less
+
+
+def _missed_legs(joined: SettlementTable) -> Iterator[tuple[Movement, Leg, int]]:
+    """Yield each leg of a plain payment that only one run made, with its row and its amount. The
+    amount is negative if it was the run without faults that missed the payment."""
     for row in joined.rows:
-        if row.kind not in _ONE_WAY_KINDS or row.is_of_contract:
+        if row.kind not in _ONE_WAY_KINDS:
             continue
         for account, compared in row.comparisons.items():
             if compared.escaped:  # An authority's order was to stop it, so it was not owed.
                 continue
             if compared.effect == "lost":
-                missed += row.legs(account)
+                yield from ((row, leg, leg.amount) for leg in row.legs(account))
             elif compared.effect == "extra" and compared.outcome in (*FAILURES, "open"):
-                extra += row.legs(account)
-    claims = _net(joined, missed)
-    claims.subtract(_net(joined, extra))
-    return claims
+                yield from ((row, leg, -leg.amount) for leg in row.legs(account))
+
+
+def _is_call_of_payer(row: Movement, route: Route) -> bool:
+    """Whether the payer itself sent the row's call, and that call failed in one of the runs."""
+    call = row.plan.origin
+    if call is None or call.plan is None:
+        return False
+    has_paid_nothing = call.succeeded and row.settled_us is None
+    return route.payer in ("", call.plan.party) and not has_paid_nothing
+
+
+def _smaller_payments(shortfall: Counter[Route]) -> list[SmallerPayment]:
+    """Return what each payer kept in all, the largest amount first. A payer that only paid another
+    party has kept nothing, and that party's gain is real."""
+    kept = Counter[tuple[str, str, str]]()
+    for route, amount in shortfall.items():
+        kept[route.contract, route.payer, route.asset] += amount
+    return [SmallerPayment(*key, amount) for key, amount in kept.most_common() if amount > 0]
+
+
+def _add_claim(claims: Claims, route: Route, amount: int) -> None:
+    if route.payer:
+        claims[route.payer, route.asset] -= amount
+    if route.payee:
+        claims[route.payee, route.asset] += amount
 
 
 def contracts_with_unknown_claims(

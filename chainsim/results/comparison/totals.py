@@ -62,10 +62,11 @@ def compare(
     receipts = tuple(_receipt(pair, cause) for pair, cause in differences[:MAX_ROWS])
     parties = context.genesis.parties if context.genesis else ()
     unvalued = claims.contracts_with_unknown_claims(*join.runs, parties)
-    unpaid = _unpaid(join, with_debts=not unvalued)
+    missed, paid_less = claims.missed_payments(table, *join.runs)
+    unpaid = _unpaid(join, missed, with_debts=not unvalued)
     owned = [*costs, *unpaid]
     net_gains = gains([*owned, *issuers_debts(owned, prices, table.owner)], prices)
-    assets = {row.asset for rows in (costs, balances, net_gains) for row in rows}
+    assets = {row.asset for rows in (costs, balances, net_gains, paid_less) for row in rows}
     for receipt in receipts:
         assets.update(receipt.undisturbed_amounts, receipt.disturbed_amounts)
     # In a race, two purchases competed for the last room under a limit on a security's holders,
@@ -97,13 +98,14 @@ def compare(
         counts_unpaid=(has_gains and bool(unpaid)) or UNSET,
         unvalued_contracts=tuple(unvalued) or UNSET,
         is_arranged=is_arranged or UNSET,
+        paid_less=tuple(paid_less[:MAX_ROWS]) or UNSET,
     )
 
 
-def _unpaid(join: Join, *, with_debts: bool) -> list[Cost]:
+def _unpaid(join: Join, missed_payments: claims.Claims, *, with_debts: bool) -> list[Cost]:
     """Return the differences in what the parties are still owed, less what they owe."""
     owed = claims.unpaid_coupons(*join.runs)
-    owed.update(claims.missed_payments(join.table))
+    owed.update(missed_payments)
     if with_debts:
         owed.update(claims.open_debts(*join.runs))
     return [

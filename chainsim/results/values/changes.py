@@ -215,6 +215,18 @@ class Gain(msgspec.Struct, frozen=True):
     """In minor units; a loss is negative."""
 
 
+class SmallerPayment(msgspec.Struct, frozen=True):
+    """How much less a party paid or promised through a contract than without the faults, with
+    nothing in return. Only the contract knows whether the party still owes that amount."""
+
+    contract: str
+    party: str
+    """The payer; empty if the contract minted less."""
+    asset: str
+    amount: int
+    """In minor units."""
+
+
 class Race(msgspec.Struct, frozen=True, kw_only=True):
     """Two purchases of which a limit on holders allowed only one, and whose order the faults
     swapped."""
@@ -273,7 +285,15 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
     any."""
     is_arranged: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if an attack has ``on_propose``."""
+    paid_less: tuple[SmallerPayment, ...] | msgspec.UnsetType = msgspec.UNSET
+    """Set if a ``party`` paid or promised an ``amount`` of an ``asset`` less through a
+    ``contract``, and may still owe it. ``gains`` then omits that contract's one-way payments."""
 
     @property
     def receipt_count(self) -> int:
         return sum(self.by_cause.values())
+
+    @property
+    def has_unknown_gains(self) -> bool:
+        """Whether ``gains`` lacks differences that only a contract could value."""
+        return bool(self.unvalued_contracts or self.paid_less)

@@ -4,10 +4,17 @@
 differ, each with its cause. A ``Cost`` is the effect on one party in one asset.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from chainsim.results.values.changes import ChangedReceipt, Changes, Cost, Gain, Kind
+from chainsim.results.values.changes import (
+    ChangedReceipt,
+    Changes,
+    Cost,
+    Gain,
+    Kind,
+    SmallerPayment,
+)
 from chainsim.support.text.amounts import amount
 from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
@@ -58,12 +65,12 @@ def gains_phrase(changes: Changes, name: Callable[[str], str] = str) -> str:
     losers = [gain for gain in reversed(gains) if gain.amount < 0]
     named = winners[:1] + losers[:1]
     if not named:
-        return gains_caveat(changes) if changes.unvalued_contracts else ""
+        return gains_caveat(changes, name) if changes.has_unknown_gains else ""
     phrase = " and ".join(f"{name(gain.party)} {_with_offset(changes, gain)}" for gain in named)
     phrase = f"against the run without faults, {phrase}"
     if others := {gain.party for gain in gains} - {gain.party for gain in named}:
         phrase += f"; {plural(len(others), 'other holder')} gained or lost too"
-    return "; ".join(filter(None, (phrase, gains_caveat(changes))))
+    return "; ".join(filter(None, (phrase, gains_caveat(changes, name))))
 
 
 def _with_offset(changes: Changes, gain: Gain) -> str:
@@ -76,13 +83,35 @@ def _with_offset(changes: Changes, gain: Gain) -> str:
     return words
 
 
-def gains_caveat(changes: Changes) -> str:
+def gains_caveat(changes: Changes, name: Callable[[str], str] = str) -> str:
     """Says how the gains treat what is still unpaid; empty if that makes no difference."""
+    doubts = []
     if contracts := changes.unvalued_contracts:
         result = "some debts are left out" if changes.gains else "net gains are unknown"
         where = join_with_and(first_few(contracts))
-        return f"{result}, as the collateral of an open debt in {where} may have changed hands"
+        reason = f"the collateral of an open debt in {where} may have changed hands"
+        doubts.append(f"{result}, as {reason}")
+    if changes.paid_less:
+        doubts.append(_paid_less_phrase(changes, changes.paid_less, name))
+    if doubts:
+        return "; ".join(doubts)
     return "open debts and missed payments count in full" if changes.counts_unpaid else ""
+
+
+def _paid_less_phrase(
+    changes: Changes, payments: Sequence[SmallerPayment], name: Callable[[str], str]
+) -> str:
+    """Gives the largest amount that a party didn't pay through a contract, and may still owe."""
+    first = payments[0]
+    less = f"{money(changes, first.amount, first.asset)} less"
+    what = f"{first.contract} minted {less}"
+    if first.party:
+        what = f"{name(first.party)} paid or promised {less} through {first.contract}"
+    where = join_with_and(first_few(list(dict.fromkeys(each.contract for each in payments))))
+    return (
+        f"{what} than without the faults; that may still be owed, "
+        f"so net gains leave out the one-way payments of {where}"
+    )
 
 
 def gained(changes: Changes, gain: Gain, format_amount: Callable[..., str] = amount) -> str:

@@ -180,9 +180,9 @@ def gains_table(summary: RunSummary, names: Names, limit: int) -> Table:
         (names.party(gain.party), changes_wording.gained(changes, gain)) for gain in gains[:limit]
     ]
     title = title_with_branch("Net gains and losses from the faults, at current prices", summary)
-    caveat = changes_wording.gains_caveat(changes)
+    caveat = changes_wording.gains_caveat(changes, names.party)
     if caveat and not rows:
-        text = caveat if changes.unvalued_contracts else f"none, since {caveat}"
+        text = caveat if changes.has_unknown_gains else f"none, since {caveat}"
         return Table(title, ("",), [(text,)])
     note = "; ".join(filter(None, (left_out(len(gains) - len(rows)), caveat)))
     return Table(title, ("", ""), rows, note)

@@ -12,4 +12,8 @@ The probe is one user, so other traffic can give a somewhat longer outage. Time-
 of STATUS start with the first request that waits, and a repair comes at one of their ticks. Also,
 a validator resends only after a peer's second STATUS. The probe's validators have sent one while
 idle, but those that have been busy ever since they booted need one more tick.
+
+Where leaders take turns, sparse traffic meets fewer outages than the probe. A turn passes with each
+block, so the monitor's own requests bring a dead validator's next turn about. On an idle chain, a
+request meets that turn either always or never, depending on the height at which the chain rests.
 """
