@@ -102,6 +102,7 @@ def compare_forms(seed):
     names = COMPARED_FIGURES if is_stopped_anyway else COMPARED_FIGURES + OWN_FIGURES
     expected = figures_of(by_verb, names)
     assert figures_of(by_call, names) == expected, seed
+    assert (by_call.summary.changes.gains or ()) == (by_verb.summary.changes.gains or ()), seed
     for name, (value, _) in expected.items():
         if value:
             reached(name)
