@@ -19,6 +19,7 @@ from chainsim.results.values.money.setbacks import Setback
 from chainsim.results.values.money.totals import Sum
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
+from nodes.ledger.values.codes import E_CONTRACT
 
 
 def failed_sums(scene: Scene) -> dict[str, Sum]:
@@ -86,7 +87,9 @@ def _ledger_reasons(market: Market, failures: Sequence[Setback]) -> Iterator[str
     if len(failures) == 1 and (reason := ledger_reason(market.money, *failures)):
         yield reason
     codes = {setback.code for setback in failures}
-    if all(code.startswith("E_") for code in codes):
+    if codes == {E_CONTRACT}:
+        yield refusal(E_CONTRACT)
+    elif all(code.startswith("E_") for code in codes):
         if len(codes) == 1:
             why = refusal(failures[0].code)
             yield f"the ledger refused it because {why}"

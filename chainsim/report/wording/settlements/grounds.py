@@ -15,7 +15,7 @@ from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
 from chainsim.support.text.scales import spoken
 from nodes.client import KEY_REPLACED
-from nodes.ledger.values.codes import E_CAP, E_FREE_BAL, E_FROZEN, E_FUNDS, E_NOT_DUE
+from nodes.ledger.values.codes import E_CAP, E_CONTRACT, E_FREE_BAL, E_FROZEN, E_FUNDS, E_NOT_DUE
 
 GROUNDS: Final[dict[Ground, str]] = {
     "no-step": "the scenario has no step that pays this",
@@ -53,6 +53,8 @@ def ledger_reason(money: Settlements, *group: Setback) -> str:
     if not setback.code.startswith("E_"):
         return GROUNDS.get(setback.ground, "")
     why = refusal(setback.code)
+    if setback.code == E_CONTRACT:
+        return why
     if setback.limit:
         why = f"{LIMITS[setback.limit]} would have been exceeded"
     elif setback.code == E_FROZEN and payers and kinds <= {"coupon", "redemption"}:
