@@ -29,7 +29,9 @@ def section() -> str:
     bugs = saved_figures.figures("unseen")
     missed, planted = map(int, bugs[unseen.NEVER_FOUND].split(" of "))
     validation = (ROOT / VALIDATION).read_text(encoding="utf-8")
-    [testbed_version] = re.findall(r"The predictions are those of version ([0-9.]+[0-9])", validation)
+    [testbed_version] = re.findall(
+        r"The predictions are those of version ([0-9.]+[0-9])", validation
+    )
     return SENTENCES.format(
         found=f"{planted - missed} of {planted}",
         seconds=len(unseen.FIRST_SEEDS) * unseen.LIMIT_S,
