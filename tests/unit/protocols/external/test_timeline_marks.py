@@ -6,7 +6,6 @@ from types import SimpleNamespace
 import pytest
 
 from chainsim import run
-from chainsim.cli.study_run.timeline import show_timeline
 from chainsim.explore.mutants import planted
 from chainsim.results.values.summary import FirstViolation
 from chainsim.runs.replay import replay
@@ -16,6 +15,7 @@ from chainsim.users_protocols.timeline.collector import Collector
 from chainsim.users_protocols.timeline.steps import Item, Timeline, TimelineStep
 from chainsim.users_protocols.timeline.violation import violating_steps, with_failed_invariant
 from tests.mutants.counterexamples import COUNTEREXAMPLES
+from tests.unit.protocols.external.support import cli
 
 ROWS = {row.name: row for row in COUNTEREXAMPLES}
 VIOLATION = FirstViolation(check="true-votes", at_us=9, node="a", height=3, meaning="")
@@ -66,7 +66,7 @@ def test_the_step_after_which_a_predicate_of_always_failed_is_marked(capsys, tmp
     assert marked.has("decide")
     c.save(tmp_path / "saved.toml")
     folder = run(tmp_path / "saved.toml", out=tmp_path / "runs").folder
-    show_timeline(folder, (), None, (None, None), everything=False)
+    assert cli("replay", str(folder), "--timeline") == 0
     assert "··✗· r2" in capsys.readouterr().out
 
 
