@@ -17,7 +17,7 @@ from consensus.types import Digest
 
 
 class Route(NamedTuple):
-    """Who pays whom in which asset. What is minted has no payer, and what is burnt no payee."""
+    """The payer, payee and asset of a payment. A mint has no payer, and a burn has no payee."""
 
     contract: str
     """The contract that makes the payment; empty for a payment without one."""

@@ -216,8 +216,8 @@ class Gain(msgspec.Struct, frozen=True):
 
 
 class SmallerPayment(msgspec.Struct, frozen=True):
-    """How much less a party paid or promised through a contract than without the faults, with
-    nothing in return. Only the contract knows whether the party still owes that amount."""
+    """The amount by which a party's one-way payments and debts through a contract fall short of the
+    run without faults. Only the contract knows whether the party still owes that amount."""
 
     contract: str
     party: str
